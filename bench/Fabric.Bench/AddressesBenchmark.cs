@@ -39,7 +39,7 @@ internal static class AddressesBenchmark
         var (entity, first) = (new ClusterAddresses(), IpAddress.Parse("198.18.0.0"));
         var empty = After(entity.Initial, [new ClusterAddresses.Command.SetPool("public", [new AddressRange(first, first.Plus((UInt128)(services - 1)))])]);
         var full = After(empty, Asking("web"));
-        var resting = After(full, full.Held.Select(h => new ClusterAddresses.Command.ReleaseIp(h.Value[0].Holder, h.Key, "it is gone")));
+        var resting = After(full, full.Allocations.Select(h => new ClusterAddresses.Command.ReleaseIp(h.Value[0].Owner, h.Key, "it is gone")));
         Measure("are made anew", resting, Asking("web").Reverse());
         Measure("take addresses that rest", resting, Asking("api"));
         Measure("share in pairs", empty, Asking("dns").Select((give, i) => give with { Sharing = new AddressSharing($"key-{i / 2}", [$"TCP/{i}"]) }));

@@ -66,7 +66,7 @@ internal static class AgentsBenchmark
     private static async Task<AgentCluster> OpenAsync(string node, MemoryClusterStore store, CancellationToken cancellationToken)
     {
         var certificates = await AgentCertificates.OpenAsync(
-            new AuthorityLease(store), node, IPAddress.Loopback, new CertificateTimes(), TimeProvider.System, static _ => { }, cancellationToken);
+            new AuthorityLease(store), node, IPAddress.Loopback, new CertificateTimings(), TimeProvider.System, static _ => { }, cancellationToken);
         // All have one address here, and a new agent hears from all others at once.
         var options = new AgentClusterOptions(node, new IPEndPoint(IPAddress.Loopback, 0)) { Limits = new TransportLimits { MaxHandshakesPerAddress = 256 } };
         return new AgentCluster(options, store, certificates, TimeProvider.System, static _ => { });

@@ -91,7 +91,7 @@ internal sealed class ArchiveBenchmark(Results results, int rounds)
     private async Task<List<Segment>> MeasureStorageAsync(FabricNode node, DateTimeOffset began, DateTimeOffset ended)
     {
         var start = SegmentId.Floor(began, TimeSpan.FromMilliseconds(1));
-        var export = new NodeExport(new NodeName(Gone), Path.Combine(node.StateFolder, "journal.db"), new UploadPosition(null, start));
+        var export = new NodeExporter(new NodeName(Gone), Path.Combine(node.StateFolder, "journal.db"), new UploadPosition(null, start));
         var segments = new List<Segment>();
         for (var now = start.AddSeconds(10); now < ended || segments.Count < 3; now = now.AddSeconds(10))
             segments.Add((await export.ReadNextAsync(new NodeIdentity(Gone, [], []), now, default))!);

@@ -100,7 +100,7 @@ internal sealed class MadeUpNode : IAsyncDisposable
         await FollowAsync();
         foreach (var ns in MadeUpCluster.Namespaces)
             _policies.Set(MadeUpCluster.PolicyOf(ns, 5432));
-        await SettlePoliciesAsync("all policies were read", change => change with { AreRead = true, AnyExist = true });
+        await SettlePoliciesAsync("all policies were read", change => change with { HasSynced = true, ClusterHasPolicies = true });
     }
 
     private async Task FollowAsync()

@@ -33,7 +33,7 @@ internal sealed class PodPair : IDisposable
 
     /// <summary>Each of the two is on a node's bridge of that name, with the interface, address and port number that the port says.</summary>
     public static PodPair Create(string bridge, (ScratchOvs Node, PortState Port) server, (ScratchOvs Node, PortState Port) client) =>
-        new([PodOn(bridge, server.Node, server.Port), PodOn(bridge, client.Node, client.Port)], AddressOf(server.Port).ToNet());
+        new([PodOn(bridge, server.Node, server.Port), PodOn(bridge, client.Node, client.Port)], AddressOf(server.Port).ToIPAddress());
 
     /// <summary>Sends for a second through one connection.</summary>
     /// <returns>Gigabits per second.</returns>

@@ -73,21 +73,21 @@ internal static unsafe class AgentCall
                         return FailExchange(call, agent, outcome, deadlineMs);
                     break;
                 default:
-                    return FailExchange(call, agent, AgentOutcome.Garbled, deadlineMs);
+                    return FailExchange(call, agent, AgentOutcome.InvalidFrame, deadlineMs);
             }
         }
     }
 
     private static int FailExchange(PluginInvocation call, AgentConnection agent, AgentOutcome outcome, int deadlineMs) => outcome switch
     {
-        AgentOutcome.OtherVersion => call.Fail(
+        AgentOutcome.VersionMismatch => call.Fail(
             CniErrorCode.ProtocolMismatch,
             "fabric-cni speaks protocol version " + Number(CniProtocol.Version) + " and the fabric agent version "
                 + Number(agent.Header.Version) + ": install the binary that came with the running agent",
             "agent socket " + agent.Path),
         AgentOutcome.TimedOut => FailWithoutAgent(call,
             "the fabric agent at " + agent.Path + " did not answer in " + Number(deadlineMs) + " ms; try again later", ""),
-        AgentOutcome.Garbled => call.Fail(
+        AgentOutcome.InvalidFrame => call.Fail(
             CniErrorCode.InputOutput, "the process that listens at " + agent.Path + " is not a working fabric agent",
             "its answer is not a frame of protocol version " + Number(CniProtocol.Version)),
         _ => FailWithoutAgent(call,

@@ -91,9 +91,9 @@ internal sealed unsafe class AgentConnection : IDisposable
         var fault = CniFrameHeader.Read(head, out var header);
         Header = header;
         if (fault == CniFrameFault.OtherVersion)
-            return AgentOutcome.OtherVersion;
+            return AgentOutcome.VersionMismatch;
         if (fault != CniFrameFault.None)
-            return AgentOutcome.Garbled;
+            return AgentOutcome.InvalidFrame;
         _payload = new byte[header.PayloadLength];
         return ReadExactly(_payload, deadline);
     }

@@ -12,8 +12,8 @@ internal enum AgentOutcome
     TimedOut,
 
     /// <summary>A frame of another protocol version arrived; the header says which.</summary>
-    OtherVersion,
+    VersionMismatch,
 
     /// <summary>The received data is not a valid frame.</summary>
-    Garbled,
+    InvalidFrame,
 }

@@ -74,7 +74,7 @@ public sealed class AddressPool : IEntity<AddressPool.State>
 
         public PoolBlock? BlockOf(IpAddress address) => Blocks.FirstOrDefault(block => block.Cidr.Contains(address));
 
-        public IEnumerable<AttachmentId> OwnersIn(Cidr block) => Allocator.Holders.Where(held => block.Contains(held.Key)).Select(held => held.Value);
+        public IEnumerable<AttachmentId> OwnersIn(Cidr block) => Allocator.Owners.Where(held => block.Contains(held.Key)).Select(held => held.Value);
 
         public UInt128 CountUsable() => Blocks.Aggregate(UInt128.Zero, (sum, block) => sum + block.CountUsable());
 
@@ -82,7 +82,7 @@ public sealed class AddressPool : IEntity<AddressPool.State>
         /// <param name="at">If set, the addresses that are quarantined at this time do not count.</param>
         public long CountFree(DateTimeOffset? at = null)
         {
-            var taken = at is { } time ? Allocator.Holders.Keys.Concat(Allocator.QuarantinedAt(time)) : Allocator.Holders.Keys;
+            var taken = at is { } time ? Allocator.Owners.Keys.Concat(Allocator.QuarantinedAt(time)) : Allocator.Owners.Keys;
             var usable = CountUsable();
             // A pod may still have an address of a former block.
             var used = (UInt128)Blocks.Sum(block => taken.Count(block.Cidr.Contains));
@@ -114,11 +114,11 @@ public sealed class AddressPool : IEntity<AddressPool.State>
         Command.AddBlock add => Decision.AcceptAndReply(new Reply.Opened(), new PoolEvent.BlockAdded(add.Block)),
         Command.RemoveBlock remove => RemoveBlock(state, remove),
         Command.Close when state.Cidr is null => Decision.AcceptAndReply(new Reply.Closed()),
-        Command.Close when state.Allocator.Held.Count > 0 => Decision.Reject(RejectionCode.AddressesStillInUse,
-            $"{state.Allocator.Held.Count} addresses of {state.Cidr} are held, the first by {state.Allocator.Held.Keys.First()}"),
+        Command.Close when state.Allocator.Allocations.Count > 0 => Decision.Reject(RejectionCode.AddressesStillInUse,
+            $"{state.Allocator.Allocations.Count} addresses of {state.Cidr} are held, the first by {state.Allocator.Allocations.Keys.First()}"),
         Command.Close close => Decision.AcceptAndReply(new Reply.Closed(), new PoolEvent.PoolClosed(state.Cidr.Value, close.Reason)),
         Command.Allocate allocate => Allocate(state, allocate, at),
-        Command.Release release when state.Allocator.Held.TryGetValue(release.Attachment, out var address) =>
+        Command.Release release when state.Allocator.Allocations.TryGetValue(release.Attachment, out var address) =>
             Decision.AcceptAndReply(new Reply.Released(), new PoolEvent.AddressReleased(release.Attachment, address, at)),
         Command.Release => Decision.AcceptAndReply(new Reply.Released()),
         _ => throw new UnreachableException(command.ToString()),
@@ -153,7 +153,7 @@ public sealed class AddressPool : IEntity<AddressPool.State>
         var (blocks, allocator) = (state.Blocks, state.Allocator);
         if (blocks.IsEmpty)
             return Decision.Reject(RejectionCode.PoolClosed, "this node has no pod CIDR yet");
-        if (allocator.Held.TryGetValue(command.Attachment, out var held))
+        if (allocator.Allocations.TryGetValue(command.Attachment, out var held))
         {
             return command.Requested is { } other && other != held
                 ? Decision.Reject(RejectionCode.AddressMismatch, $"{command.Attachment} already holds {held}, not {other}")
@@ -180,7 +180,7 @@ public sealed class AddressPool : IEntity<AddressPool.State>
             return Decision.Reject(RejectionCode.AddressOutOfRange, $"{address} is not in this node's pod CIDR {state.ListBlocks()}");
         if (block.IsReserved(address))
             return Decision.Reject(RejectionCode.AddressReserved, $"{address} is reserved in {block.Cidr}");
-        return state.Allocator.Holders.TryGetValue(address, out var holder)
+        return state.Allocator.Owners.TryGetValue(address, out var holder)
             ? Decision.Reject(RejectionCode.AddressInUse, $"{address} is held by {holder}")
             : Assign(state, command.Attachment, address, wasQuarantined: block.Claim is null && state.Allocator.IsQuarantined(address, at));
     }

@@ -10,12 +10,12 @@ namespace Fabric.Entities;
 /// packets in flight are gone before it is reused (docs/reference/pod-network.md). <see cref="Quarantined"/> maps each quarantined number to the
 /// time of its release.
 /// </remarks>
-/// <param name="Held">The allocated number of each attachment.</param>
-/// <param name="Holders">The owner of each allocated number.</param>
+/// <param name="Allocations">The allocated number of each attachment.</param>
+/// <param name="Owners">The owner of each allocated number.</param>
 /// <param name="Last">The most recently allocated number.</param>
 public sealed record Allocator<T>(
-    [property: JsonPropertyName("held")] ImmutableSortedDictionary<AttachmentId, T> Held,
-    [property: JsonPropertyName("holders")] ImmutableSortedDictionary<T, AttachmentId> Holders,
+    [property: JsonPropertyName("held")] ImmutableSortedDictionary<AttachmentId, T> Allocations,
+    [property: JsonPropertyName("holders")] ImmutableSortedDictionary<T, AttachmentId> Owners,
     [property: JsonPropertyName("resting")] ImmutableSortedDictionary<T, DateTimeOffset> Quarantined,
     T? Last)
     where T : struct, IComparable<T>
@@ -29,17 +29,17 @@ public sealed record Allocator<T>(
         null);
 
     public Allocator<T> Assign(AttachmentId attachment, T number) => new(
-        Held.SetItem(attachment, number), Holders.SetItem(number, attachment), Quarantined.Remove(number), number);
+        Allocations.SetItem(attachment, number), Owners.SetItem(number, attachment), Quarantined.Remove(number), number);
 
     public Allocator<T> Release(AttachmentId attachment, T number, DateTimeOffset at) => this with
     {
-        Held = Held.Remove(attachment),
-        Holders = Holders.Remove(number),
+        Allocations = Allocations.Remove(attachment),
+        Owners = Owners.Remove(number),
         // Drop expired quarantine entries. They would pile up in an IPv6 block, where an address is seldom reused.
         Quarantined = Quarantined.RemoveRange(Quarantined.Where(r => at - r.Value >= Quarantine).Select(r => r.Key)).SetItem(number, at),
     };
 
-    public bool IsAllocated(T number) => Holders.ContainsKey(number);
+    public bool IsAllocated(T number) => Owners.ContainsKey(number);
 
     /// <summary>Whether the number was released less than <see cref="Quarantine"/> ago. Setting the clock back does not end a quarantine.</summary>
     public bool IsQuarantined(T number, DateTimeOffset at) => Quarantined.TryGetValue(number, out var since) && at - since < Quarantine;

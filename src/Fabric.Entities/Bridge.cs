@@ -86,13 +86,13 @@ public sealed class Bridge : IEntity<Bridge.State>
         Command.SetNodeAddresses set => Configure(state, state.Configured is { } configured
             ? configured with { NodeAddresses = set.Addresses.IsEmpty ? null : set.Addresses }
             : null),
-        Command.AllocateOfPort allocate when state.Allocator.Held.TryGetValue(allocate.Attachment, out var held) =>
+        Command.AllocateOfPort allocate when state.Allocator.Allocations.TryGetValue(allocate.Attachment, out var held) =>
             Decision.AcceptAndReply(new Reply.OfPortGranted(held)),
         Command.AllocateOfPort { Number: { } number } allocate => state.Allocator.IsAllocated(number)
-            ? Decision.Reject(RejectionCode.OfPortInUse, $"ofport {number} is held by {state.Allocator.Holders[number]}")
+            ? Decision.Reject(RejectionCode.OfPortInUse, $"ofport {number} is held by {state.Allocator.Owners[number]}")
             : Assign(allocate.Attachment, number, wasQuarantined: state.Allocator.IsQuarantined(number, at)),
         Command.AllocateOfPort allocate => AssignNext(state.Allocator, allocate.Attachment, at),
-        Command.ReleaseOfPort release when state.Allocator.Held.TryGetValue(release.Attachment, out var ofPort) =>
+        Command.ReleaseOfPort release when state.Allocator.Allocations.TryGetValue(release.Attachment, out var ofPort) =>
             Decision.AcceptAndReply(new Reply.OfPortReturned(), new BridgeEvent.OfPortFreed(release.Attachment, ofPort, at)),
         Command.ReleaseOfPort => Decision.AcceptAndReply(new Reply.OfPortReturned()),
         _ => throw new UnreachableException(command.ToString()),

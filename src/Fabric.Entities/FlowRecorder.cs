@@ -45,7 +45,7 @@ public sealed class FlowRecorder : IRecordEntity<FlowRecorder.State>
 
     public State Evolve(State state, IEvent e) => e switch
     {
-        FlowEvent.FlowsChanged changed => Changed(state, changed),
+        FlowEvent.FlowsChanged changed => ApplyChange(state, changed),
         FlowEvent.HistoryGap gap => state with { Programmed = [.. gap.Programmed] },
         FlowEvent.FlowsReprogrammed or FlowEvent.DriftFound or FlowEvent.ForeignGroupsFound or FlowEvent.ForeignPortsFound => state,
         _ => throw new UnreachableException(e.ToString()),
@@ -61,7 +61,7 @@ public sealed class FlowRecorder : IRecordEntity<FlowRecorder.State>
             Texts = [.. state.Texts.Where(t => state.Programmed.Contains(t.Key)).Select(t => (t.Key, t.Value))],
         };
 
-    private static State Changed(State state, FlowEvent.FlowsChanged changed)
+    private static State ApplyChange(State state, FlowEvent.FlowsChanged changed)
     {
         var programmed = state.Programmed.Except(changed.Removed).Union(changed.Added);
         // The event also carries the texts of removed flows. Keeping those would leak memory for as long as the agent runs.

@@ -8,5 +8,5 @@ public interface IServiceProxyState : IStateSlice
     ServiceScope Scope { get; }
 
     /// <summary>Whether it has read the cluster's Services since the agent started.</summary>
-    bool AreRead { get; }
+    bool HasSynced { get; }
 }

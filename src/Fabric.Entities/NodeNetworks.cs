@@ -40,11 +40,11 @@ public sealed class NodeNetworks : IEntity<NodeNetworks.State>
         {
         }
 
-        /// <param name="AllocateZone">The zone that the network had before the journal was lost; null for any.</param>
+        /// <param name="PreferredZone">The zone that the network had before the journal was lost; null for any.</param>
         /// <param name="IsConfirmed">The cluster store has just confirmed that this node still owns the blocks.</param>
         /// <param name="Uplink">Used only when the node first joins the network. Afterwards, <see cref="SetUplink"/> changes it.</param>
         public sealed record Join(NetworkName Network, Vni Vni, ImmutableArray<NetworkSubnet> Subnets, ImmutableArray<Cidr> Blocks,
-            int? AllocateZone = null, bool IsConfirmed = false, NetworkUplink? Uplink = null, bool IsRouted = false) : Command;
+            int? PreferredZone = null, bool IsConfirmed = false, NetworkUplink? Uplink = null, bool IsRouted = false) : Command;
 
         public sealed record SetUplink(NetworkName Network, NetworkUplink? Uplink) : Command;
 
@@ -65,9 +65,9 @@ public sealed class NodeNetworks : IEntity<NodeNetworks.State>
         public sealed record Left : Reply;
     }
 
-    /// <param name="LastGiven">The most recently assigned zone. The next search starts after it, so that a freed zone is not reused soon.</param>
+    /// <param name="LastAssignedZone">The most recently assigned zone. The next search starts after it, so that a freed zone is not reused soon.</param>
     public sealed record State(ImmutableSortedDictionary<NetworkName, NetworkEvent.NetworkJoined> Networks,
-        [property: JsonPropertyName("lastGiven")] int LastGiven);
+        [property: JsonPropertyName("lastGiven")] int LastAssignedZone);
 
     public string Kind => PersistenceKind;
 
@@ -121,7 +121,7 @@ public sealed class NodeNetworks : IEntity<NodeNetworks.State>
         var shared = join.IsRouted ? others.FirstOrDefault(n => n.IsRouted)?.ConntrackZone : null;
         var dedicated = existing?.ConntrackZone is { } before && others.All(n => n.ConntrackZone != before)
             ? existing.ConntrackZone
-            : AllocateZone(state, join.AllocateZone);
+            : AllocateZone(state, join.PreferredZone);
         if ((shared ?? dedicated) is not { } zone)
             return Decision.Reject(RejectionCode.ZonesExhausted, "every conntrack zone of this node belongs to a network");
         var uplink = existing is null ? join.Uplink : existing.Uplink;
@@ -135,7 +135,7 @@ public sealed class NodeNetworks : IEntity<NodeNetworks.State>
         if (preferred is { } former && !taken.Contains(former))
             return former;
         const int Zones = LastZone - FirstZone + 1;
-        var start = state.LastGiven < FirstZone ? 0 : state.LastGiven - FirstZone + 1;
+        var start = state.LastAssignedZone < FirstZone ? 0 : state.LastAssignedZone - FirstZone + 1;
         for (var i = 0; i < Zones; i++)
         {
             var zone = FirstZone + (start + i) % Zones;

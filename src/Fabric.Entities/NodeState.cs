@@ -35,7 +35,7 @@ public sealed record NodeState(
 
     /// <summary>Networks in which this node may have lost its blocks, because it was removed from the cluster after joining them.</summary>
     [JsonPropertyName("doubtfulNetworks")]
-    public ImmutableSortedSet<NetworkName> DoubtfulNetworks
+    public ImmutableSortedSet<NetworkName> UnconfirmedNetworks
     {
         get;
         init => field = value ?? [];
@@ -163,12 +163,12 @@ public sealed record NodeState(
             NetworkEvent.NetworkJoined joined => this with
             {
                 Networks = Networks.SetItem(joined.Network, joined),
-                DoubtfulNetworks = DoubtfulNetworks.Remove(joined.Network),
+                UnconfirmedNetworks = UnconfirmedNetworks.Remove(joined.Network),
             },
             NetworkEvent.NetworkLeft left => this with
             {
                 Networks = Networks.Remove(left.Network),
-                DoubtfulNetworks = DoubtfulNetworks.Remove(left.Network),
+                UnconfirmedNetworks = UnconfirmedNetworks.Remove(left.Network),
             },
             TunnelEvent.TunnelOpened opened => this with { Tunnels = Tunnels.SetItem(opened.Peer, opened) },
             TunnelEvent.TunnelClosed closed => this with { Tunnels = Tunnels.Remove(closed.Peer) },
@@ -180,7 +180,7 @@ public sealed record NodeState(
             IObservedEvent observed => this with { Observed = Observed.SetItem(observed.Source, observed.SequenceNr) },
             NodeEvent.PodCidrsAdopted adopted => this with { PodCidrs = adopted.Cidrs },
             NodeEvent.PodCidrsWithdrawn => this with { PodCidrs = [] },
-            NodeEvent.RemovedFromCluster removed => this with { Removal = removed, DoubtfulNetworks = [.. Networks.Keys] },
+            NodeEvent.RemovedFromCluster removed => this with { Removal = removed, UnconfirmedNetworks = [.. Networks.Keys] },
             NodeEvent.RejoinedCluster => this with { Removal = null },
             NodeEvent.DrainChanged drain => this with { IsDrained = drain.IsDrained },
             NodeEvent.AgentStarted started => this with { Agent = started },

@@ -65,7 +65,7 @@ public sealed class Port : IEntity<PortState>
         }
 
         /// <summary>Sets the configuration that service chains require of the pod's interface.</summary>
-        public sealed record SetChainConfig(int Attempt, ServiceChainConfig Use) : Command;
+        public sealed record SetChainConfig(int Attempt, ServiceChainConfig Config) : Command;
 
         public sealed record PlumbFailed(int Attempt, string Stage, RejectionCode Code, string Message) : Command;
 
@@ -124,10 +124,10 @@ public sealed class Port : IEntity<PortState>
             : Decision.AcceptAndReply(new Reply.Attached(state)),
         Command.Amend amend when state.Stage == PortStage.Ready && amend.Attempt == state.Attempt =>
             amend.EventFor(state) is { } change ? AcceptChange(state, change) : Decision.AcceptAndReply(new Reply.Attached(state)),
-        Command.SetChainConfig use when state.Stage == PortStage.Ready && use.Attempt == state.Attempt =>
-            (state.Request!.Chains ?? ServiceChainConfig.None) == use.Use
+        Command.SetChainConfig set when state.Stage == PortStage.Ready && set.Attempt == state.Attempt =>
+            (state.Request!.Chains ?? ServiceChainConfig.None) == set.Config
                 ? Decision.AcceptAndReply(new Reply.Attached(state))
-                : AcceptChange(state, new PortEvent.ChainsChanged(use.Use) { Ready = state.Ready }),
+                : AcceptChange(state, new PortEvent.ChainsChanged(set.Config) { Ready = state.Ready }),
         Command.Amend or Command.SetChainConfig => Decision.Reject(RejectionCode.DetachedConcurrently, "it was detached meanwhile"),
         Command.PlumbFailed failed => IsAttaching(state) && failed.Attempt == state.Attempt
             ? Fail(state, failed.Stage, failed.Code, failed.Message)
@@ -272,8 +272,8 @@ public sealed class Port : IEntity<PortState>
             state.Assigned.ContainsKey(outcome.From)
                 ? Decision.Nothing
                 : Decision.Accept(new PortEvent.AddressAssigned(outcome.From, allocated.Address, allocated.Gateway)),
-        (PortStage.Requested, AskResult.Replied { Reply: Bridge.Reply.OfPortGranted taken }) =>
-            state.OfPort is not null ? Decision.Nothing : Decision.Accept(new PortEvent.OfPortAssigned(taken.OfPort)),
+        (PortStage.Requested, AskResult.Replied { Reply: Bridge.Reply.OfPortGranted granted }) =>
+            state.OfPort is not null ? Decision.Nothing : Decision.Accept(new PortEvent.OfPortAssigned(granted.OfPort)),
         (PortStage.Requested, AskResult.Rejected rejected) =>
             Fail(state, outcome.From.ToString(), rejected.Reason.Code, rejected.Reason.Message),
         (PortStage.Requested, AskResult.Unavailable unavailable) =>
@@ -286,7 +286,7 @@ public sealed class Port : IEntity<PortState>
 
     private static Decision OnReleased(PortState state, PersistenceId allocator)
     {
-        var remaining = state.Holdings.Remove(allocator);
+        var remaining = state.Allocators.Remove(allocator);
         return remaining.IsEmpty
             ? Decision.Accept(new PortEvent.AllocationReleased(allocator), new PortEvent.Detached(state.Attempt))
             : Decision.Accept(new PortEvent.AllocationReleased(allocator));
@@ -304,7 +304,7 @@ public sealed class Port : IEntity<PortState>
                 : new DriverCall.LeaveBridge(attachment, state.Attempt));
             yield break;
         }
-        foreach (var allocator in state.Holdings)
+        foreach (var allocator in state.Allocators)
         {
             ICommand release = allocator == state.Request.Bridge
                 ? new Bridge.Command.ReleaseOfPort(attachment)

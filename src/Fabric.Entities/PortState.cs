@@ -31,7 +31,7 @@ public enum PortStage
 /// <summary>A <see cref="Port"/>'s state.</summary>
 /// <param name="Request">The last request; null after detachment.</param>
 /// <param name="Assigned">Addresses by pool.</param>
-/// <param name="Holdings">
+/// <param name="Allocators">
 /// The pools and the bridge that may have allocated an address or ofport to this attachment. They are listed as soon as it is requested, because a
 /// crash may lose the reply to a successful allocation.
 /// </param>
@@ -42,7 +42,7 @@ public sealed record PortState(
     ImmutableSortedDictionary<PersistenceId, PortEvent.AddressAssigned> Assigned,
     OfPort? OfPort,
     PortEvent.AttachmentReady? Ready,
-    [property: JsonPropertyName("holdings")] ImmutableSortedSet<PersistenceId> Holdings,
+    [property: JsonPropertyName("holdings")] ImmutableSortedSet<PersistenceId> Allocators,
     int Retries,
     bool IsOrphaned = false)
 {
@@ -80,7 +80,7 @@ public sealed record PortState(
             Stage = PortStage.Requested,
             Attempt = requested.Attempt,
             Request = requested,
-            Holdings = [requested.Bridge, .. requested.Pools],
+            Allocators = [requested.Bridge, .. requested.Pools],
         }),
         PortEvent.AddressAssigned assigned => AdvanceIfComplete(this with
         {
@@ -92,9 +92,9 @@ public sealed record PortState(
         PortEvent.MtuChanged changed => WithRequest(r => r with { MtuBytes = changed.MtuBytes }),
         PortEvent.LinkRepaired => this,
         PortEvent.AddressesLeased { Lease: var lease } =>
-            WithRequest(r => r with { DelegatedAddresses = lease.Addresses, Routes = lease.Routes, Delegated = lease.Answer }),
-        PortEvent.UserBridgePortChanged changed => WithRequest(r => r with { UserBridge = changed.Place }),
-        PortEvent.ChainsChanged changed => WithRequest(r => r with { Chains = changed.Use }),
+            WithRequest(r => r with { DelegatedAddresses = lease.Addresses, Routes = lease.Routes, Delegated = lease.IpamResult }),
+        PortEvent.UserBridgePortChanged changed => WithRequest(r => r with { UserBridge = changed.Port }),
+        PortEvent.ChainsChanged changed => WithRequest(r => r with { Chains = changed.Config }),
         PortEvent.AttachmentReady ready => this with { Stage = PortStage.Ready, Ready = ready },
         PortEvent.AttachmentFailed failed => this with { Stage = PortStage.Unplumbing, Attempt = failed.Attempt, Ready = null },
         PortEvent.AttachmentOrphaned => this with { IsOrphaned = true },
@@ -102,7 +102,7 @@ public sealed record PortState(
         PortEvent.PortUnplumbed => this with { Stage = PortStage.Releasing, Retries = 0 },
         PortEvent.DetachDelayed delayed => this with { Attempt = delayed.Attempt, Retries = Retries + 1 },
         PortEvent.DetachRetried retried => this with { Attempt = retried.Attempt },
-        PortEvent.AllocationReleased released => this with { Holdings = Holdings.Remove(released.Holder) },
+        PortEvent.AllocationReleased released => this with { Allocators = Allocators.Remove(released.Allocator) },
         PortEvent.Detached => Absent with { Attempt = Attempt },
         _ => throw new System.Diagnostics.UnreachableException(e.ToString()),
     };

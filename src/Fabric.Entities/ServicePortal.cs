@@ -12,7 +12,7 @@ public readonly record struct ServicePortal(IpAddress Address, ushort Port)
     // A frontend's number selects one of 32 addresses, and one of that address's 32,768 ports.
     private const int PortBits = 15;
 
-    private const uint First = 64, FirstRestricted = 96;
+    private const uint FirstAddressIndex = 64, FirstRestrictedIndex = 96;
 
     private static readonly (Cidr V4, Cidr V6) s_subnets = (Cidr.Parse("169.254.1.0/24"), Cidr.Parse("100::/120"));
 
@@ -25,7 +25,7 @@ public readonly record struct ServicePortal(IpAddress Address, ushort Port)
     /// <param name="isRestricted">True for LoadBalancer IPs that are limited by <c>loadBalancerSourceRanges</c>.</param>
     public static ServicePortal Of(uint frontend, bool isV6, bool isRestricted)
     {
-        var first = isRestricted ? FirstRestricted : First;
+        var first = isRestricted ? FirstRestrictedIndex : FirstAddressIndex;
         return new ServicePortal(Subnet(isV6).At(first + (frontend >> PortBits)), (ushort)(1 << PortBits | frontend & (1 << PortBits) - 1));
     }
 }

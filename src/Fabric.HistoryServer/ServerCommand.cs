@@ -24,7 +24,7 @@ internal sealed class ServerCommand
         """;
 
     private readonly Option<string> _storage = StringOption("--storage", "DIR|s3://BUCKET[/PREFIX]", "Where the history is kept", "/var/lib/fabric-history");
-    private readonly Option<string> _endpoint = StringOption("--s3-endpoint", "URL", "The URL of an S3-compatible server; empty for AWS", "");
+    private readonly Option<string> _s3Endpoint = StringOption("--s3-endpoint", "URL", "The URL of an S3-compatible server; empty for AWS", "");
     private readonly Option<string> _region = StringOption("--s3-region", "NAME", "The region of the bucket", "us-east-1");
     private readonly Option<string> _retention = StringOption("--retention", "TIME", "How long the history is kept", "30d");
     private readonly Option<string> _size = StringOption("--size", "SIZE", "The size above which the oldest hours are deleted early", "16GiB");
@@ -37,10 +37,10 @@ internal sealed class ServerCommand
     private readonly Option<string> _agent = StringOption("--agent", "IP", "The node whose agent gets users' queries first", "127.0.0.1");
     private readonly Option<string> _agentPort =
         StringOption("--agent-port", "PORT", "The port of the agents' --history-query-address", $"{HistoryApi.AgentPort}");
-    private readonly Option<string> _range = StringOption("--question-range", "TIME", "The longest time range of a namespace-scoped query", "7d");
-    private readonly Option<string> _rate =
+    private readonly Option<string> _queryRange = StringOption("--question-range", "TIME", "The longest time range of a namespace-scoped query", "7d");
+    private readonly Option<string> _queryRate =
         StringOption("--questions-per-minute", "N", "The rate limit for each user's namespace-scoped queries", "60");
-    private readonly Option<string> _parallel =
+    private readonly Option<string> _parallelQueries =
         StringOption("--parallel-questions", "N", "The maximum number of concurrent namespace-scoped queries", "8");
 
     public async Task<int> RunAsync(string[] args)
@@ -48,10 +48,10 @@ internal sealed class ServerCommand
         var reindex = new Command("reindex", "Rebuilds the index of pods and addresses from the segments. The server may run meanwhile.");
         var root = new RootCommand(Description)
         {
-            _storage, _endpoint, _region, _retention, _size, _tls, _address, _metrics,
-            _kubernetes, _api, _agent, _agentPort, _range, _rate, _parallel, reindex,
+            _storage, _s3Endpoint, _region, _retention, _size, _tls, _address, _metrics,
+            _kubernetes, _api, _agent, _agentPort, _queryRange, _queryRate, _parallelQueries, reindex,
         };
-        _storage.Recursive = _endpoint.Recursive = _region.Recursive = true;
+        _storage.Recursive = _s3Endpoint.Recursive = _region.Recursive = true;
         root.SetAction(ServeAsync);
         reindex.SetAction(ReindexAsync);
         try
@@ -65,8 +65,8 @@ internal sealed class ServerCommand
         }
     }
 
-    private static Option<string> StringOption(string name, string value, string description, string fallback) =>
-        new(name) { HelpName = value, Description = description, DefaultValueFactory = _ => fallback };
+    private static Option<string> StringOption(string name, string helpName, string description, string defaultValue) =>
+        new(name) { HelpName = helpName, Description = description, DefaultValueFactory = _ => defaultValue };
 
     private static CommandException InvalidOption(ParseResult parsed, Option<string> option, string expected) =>
         new(ExitCode.Usage, $"{option.Name} '{parsed.GetValue(option)}' must be {expected}");
@@ -117,12 +117,12 @@ internal sealed class ServerCommand
         var cluster = parsed.GetRequiredValue(_kubernetes);
         if (cluster is "off" or "")
             return null;
-        if (!Retention.TryParseAge(parsed.GetRequiredValue(_range), out var range) || range < TimeSpan.FromHours(1) || range > TimeSpan.FromDays(3650))
-            throw InvalidOption(parsed, _range, $"{Retention.AgeRule}, from an hour to ten years");
+        if (!Retention.TryParseAge(parsed.GetRequiredValue(_queryRange), out var range) || range < TimeSpan.FromHours(1) || range > TimeSpan.FromDays(3650))
+            throw InvalidOption(parsed, _queryRange, $"{Retention.AgeRule}, from an hour to ten years");
         var agent = IPAddress.TryParse(parsed.GetValue(_agent), out var address) ? address : throw InvalidOption(parsed, _agent, "an IP address");
         return new UserApiOptions(new KubernetesTarget(Kubeconfig: cluster == "in-cluster" ? null : Path.GetFullPath(cluster)), ParseAddress(parsed, _api),
             new IPEndPoint(agent, ParseNumber(parsed, _agentPort)), Path.Combine(Path.GetDirectoryName(Environment.ProcessPath)!, "fabric"),
-            new QueryLimits(range, ParseNumber(parsed, _rate), ParseNumber(parsed, _parallel)));
+            new QueryLimits(range, ParseNumber(parsed, _queryRate), ParseNumber(parsed, _parallelQueries)));
     }
 
     private async Task ReindexAsync(ParseResult parsed, CancellationToken cancellationToken)
@@ -134,7 +134,7 @@ internal sealed class ServerCommand
 
     private IObjectStore OpenStore(ParseResult parsed)
     {
-        var (text, server) = (parsed.GetRequiredValue(_storage), parsed.GetRequiredValue(_endpoint));
+        var (text, server) = (parsed.GetRequiredValue(_storage), parsed.GetRequiredValue(_s3Endpoint));
         if (text.Length > 0 && !text.Contains("://", StringComparison.Ordinal))
             return new VolumeStore(Path.GetFullPath(text));
         // These messages don't repeat the URL, which may have a password.
@@ -142,7 +142,7 @@ internal sealed class ServerCommand
             throw new CommandException(ExitCode.Usage, $"{_storage.Name} must be a folder or s3://BUCKET[/PREFIX], without credentials");
         Uri? endpoint = null;
         if (server.Length > 0 && (!Uri.TryCreate(server, UriKind.Absolute, out endpoint) || endpoint is not { Scheme: "http" or "https", UserInfo: "" }))
-            throw new CommandException(ExitCode.Usage, $"{_endpoint.Name} must be an http or https URL, without credentials");
+            throw new CommandException(ExitCode.Usage, $"{_s3Endpoint.Name} must be an http or https URL, without credentials");
         return new S3Store(location, endpoint, parsed.GetRequiredValue(_region), ReadCredentials());
     }
 }

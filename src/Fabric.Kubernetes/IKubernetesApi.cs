@@ -77,13 +77,13 @@ public abstract record WatchEvent<T>
     /// <summary>The version from which a later watch continues.</summary>
     public string? Version => this switch
     {
-        Put put => put.Object.Metadata.ResourceVersion,
+        Upserted put => put.Object.Metadata.ResourceVersion,
         Deleted deleted => deleted.Object.Metadata.ResourceVersion,
         _ => ((Bookmark)this).ResourceVersion,
     };
 
     /// <summary>An object is new, has changed, or has begun to match the query.</summary>
-    public sealed record Put(T Object, bool IsNew) : WatchEvent<T>;
+    public sealed record Upserted(T Object, bool IsNew) : WatchEvent<T>;
 
     /// <summary>An object is gone, or no longer matches the query; with its last content.</summary>
     public sealed record Deleted(T Object) : WatchEvent<T>;

@@ -221,11 +221,11 @@ public sealed class Informer<T, TCached>(IKubernetesApi api, ResourceKind<T> kin
         var before = Objects;
         switch (e)
         {
-            case WatchEvent<T>.Put put:
-                var cached = transform(put.Object);
+            case WatchEvent<T>.Upserted upserted:
+                var cached = transform(upserted.Object);
                 // This returns the same dictionary if it has an equal value.
-                Objects = Objects.SetItem(ObjectKey.Of(put.Object), cached);
-                OnChanged?.Invoke(ObjectKey.Of(put.Object), cached);
+                Objects = Objects.SetItem(ObjectKey.Of(upserted.Object), cached);
+                OnChanged?.Invoke(ObjectKey.Of(upserted.Object), cached);
                 break;
             case WatchEvent<T>.Deleted deleted:
                 Objects = Objects.Remove(ObjectKey.Of(deleted.Object));
@@ -256,7 +256,7 @@ public sealed class Informer<T, TCached>(IKubernetesApi api, ResourceKind<T> kin
             await foreach (var e in api.WatchAsync(definitions, byName, crds.ResourceVersion, onAccepted: null, cancellationToken))
             {
                 _attempts = 0;
-                if (e is WatchEvent<CustomResourceDefinitionObject>.Put put && put.Object.Serves(kind.Version))
+                if (e is WatchEvent<CustomResourceDefinitionObject>.Upserted upserted && upserted.Object.Serves(kind.Version))
                     break;
             }
             return null;

@@ -63,7 +63,7 @@ internal static class NamespaceThread
                 _start.Wait();
                 try
                 {
-                    Step(_target!, _work!);
+                    RunInNamespace(_target!, _work!);
                 }
                 catch (Exception exception)
                 {
@@ -73,7 +73,7 @@ internal static class NamespaceThread
             }
         }
 
-        private void Step(NetworkNamespace target, Action work)
+        private void RunInNamespace(NetworkNamespace target, Action work)
         {
             if (target.IsOwn)
             {

@@ -53,8 +53,8 @@ root.SetAction(async (parsed, cancellationToken) =>
     return await AgentHost.RunAsync(options, TimeProvider.System, cancellationToken);
 });
 var checks = new CheckCommands(BuildVersion.Text, TimeProvider.System);
-root.Subcommands.Add(checks.Check());
-root.Subcommands.Add(checks.DryRun());
+root.Subcommands.Add(checks.CreateCheck());
+root.Subcommands.Add(checks.CreateDryRun());
 root.Subcommands.Add(FindRuntimeCommand.Create());
 root.Subcommands.Add(UninstallCommand.Create(TimeProvider.System));
 // System.CommandLine's signal handling would kill the process after two seconds, before the agent has announced its shutdown to the cluster.

@@ -16,7 +16,7 @@ public sealed class MembersTableTests
 
     private static string Row(MemberEntry member, string[] unreachableFrom)
     {
-        var agent = new AgentEntry("up", Seat: 1, IsControl: false, [.. unreachableFrom], member.Since);
+        var agent = new AgentEntry("up", MemberSlot: 1, IsControl: false, [.. unreachableFrom], member.Since);
         using var output = new StringWriter();
         Tables.WriteMembers(
             new MembersResult(member.Since, NodeName.Parse("node-a"), null, [member with { Agent = agent }]), verbose: false, all: false, output);

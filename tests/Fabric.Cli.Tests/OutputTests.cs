@@ -185,7 +185,7 @@ public sealed partial class OutputTests
 
         Assert.Equal((0, "it is done\n", ""), (run.ExitCode, run.Stdout, run.Stderr));
         Assert.Equal([operation, operation], admin.Node.Operations);
-        Assert.Equal("it is done", JsonSerializer.Deserialize(json.Stdout, AdminJson.Default.AdminOperationResult)!.Done);
+        Assert.Equal("it is done", JsonSerializer.Deserialize(json.Stdout, AdminJson.Default.AdminOperationResult)!.Message);
     }
 
     [Fact]

@@ -151,7 +151,7 @@ public abstract partial class KubernetesApiContract
 
     private static async Task<string> Next(IAsyncEnumerator<WatchEvent<WidgetObject>> watch) => (await watch.MoveNextAsync() ? watch.Current : null) switch
     {
-        WatchEvent<WidgetObject>.Put put => $"{(put.IsNew ? "new" : "changed")} {put.Object.Metadata.Name} {put.Object.Spec!.Size}",
+        WatchEvent<WidgetObject>.Upserted put => $"{(put.IsNew ? "new" : "changed")} {put.Object.Metadata.Name} {put.Object.Spec!.Size}",
         WatchEvent<WidgetObject>.Deleted gone => $"deleted {gone.Object.Metadata.Name} {gone.Object.Spec!.Size}",
         _ => "the watch ended",
     };

@@ -24,7 +24,7 @@ public sealed class CauseTests(CauseLab lab) : IClassFixture<CauseLab>
         var ofPod = (await FindAsync(node, $"ip,nw_src={pod.Address}")).Findings[0];
         var ofPeer = (await FindAsync(node, $"ip,nw_dst={block}")).Findings[0];
 
-        Assert.Equal($"pod default/{pod.ContainerId}", ofPod.Words);
+        Assert.Equal($"pod default/{pod.ContainerId}", ofPod.OwnerName);
         Assert.Equal("flow", ofPod.Chain.Links[0].Entity.Kind);
         Assert.StartsWith("attachment requested", ofPod.Chain.Origin!.Text, StringComparison.Ordinal);
         Assert.Equal(new ObjectRef("Pod", "default", pod.ContainerId, $"uid-{pod.ContainerId}", ""), ofPod.Chain.Origin.Object);
@@ -62,7 +62,7 @@ public sealed class CauseTests(CauseLab lab) : IClassFixture<CauseLab>
         Assert.Equal(["requested", "interface", "port", "ready"],
             run.Stages.Select(s => s.Name).Where(n => n is not ("address" or "ofport" or "flows confirmed")));
         Assert.Contains("flows confirmed", run.Stages.Select(s => s.Name));
-        Assert.All(run.Stages, s => Assert.InRange(s.Took, 0, run.Milliseconds));
+        Assert.All(run.Stages, s => Assert.InRange(s.DurationMs, 0, run.Milliseconds));
     });
 
     /// <summary>Flows are recorded beside the ADD that they are for.</summary>

@@ -132,7 +132,7 @@ public sealed class PastTests(PastLab lab, ITestOutputHelper output) : IClassFix
             var text = (await FabricTool.RunAsync(lab.First, "flows", "--at", $"{look.FlowsFrom:O}", "-o", "json")).MustEndWith(0).Stdout;
             var answer = JsonSerializer.Deserialize(text, AdminJson.Default.FlowsResult)!;
             var past = await HistoricalResults.CreateAsync(history, new EventBound(null, look.FlowsFrom), s_none);
-            var expected = await past.FlowsAsync(s_none);
+            var expected = await past.GetFlowsAsync(s_none);
             Assert.Equal(PastCheck.LinesOf(expected), PastCheck.LinesOf(answer));
             Assert.Equal(expected.AsOf!.Gap is null, answer.AsOf!.Gap is null);
             // The gap itself begins earlier and ends later, when the agent notices.

@@ -216,7 +216,8 @@ public sealed partial class SecondaryInterfacesTests(FurtherInterfacesLab lab) :
         await CreateAsync("cut", "10.78.0.0/16");
         using var pod = await NewAsync(lab.First, "cut-1", (Nfn, """{"interface":[{"name":"cut","defaultGateway":"true"},{"name":"cut"},{"name":"cut"}]}"""));
         using var adding = pod.Call("ADD").Start();
-        await lab.First.WaitForEventAsync<PortEvent.AttachmentRequested>(e => e.MadeWith is not null && e.Attachment.Container.Value == pod.ContainerId, "an interface is being made");
+        await lab.First.WaitForEventAsync<PortEvent.AttachmentRequested>(e =>
+            e.OwnerInterface is not null && e.Attachment.Container.Value == pod.ContainerId, "an interface is being made");
         await lab.First.CrashAndRestartAsync();
         await CniCall.ReadAsync(adding);
         (await pod.DelAsync()).MustSucceed();

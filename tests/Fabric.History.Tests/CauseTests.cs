@@ -12,7 +12,7 @@ public sealed class CauseTests
         var found = await FindFlowsAsync("ip,nw_src=10.244.1.3", Story.Start.AddMilliseconds(1500));
 
         var finding = Assert.Single(found.Findings);
-        Assert.Equal("pod default/web-0", finding.Words);
+        Assert.Equal("pod default/web-0", finding.OwnerName);
         Assert.Equal(["flow", "port", "port"], finding.Chain.Links.Select(l => l.Entity.Kind));
         Assert.StartsWith("attachment requested for pod default/web-0", finding.Chain.Origin!.Text, StringComparison.Ordinal);
         Assert.Equal(new ObjectRef("Pod", "default", "web-0", "0b9a", ""), finding.Chain.Object);
@@ -24,7 +24,7 @@ public sealed class CauseTests
     {
         var found = await FindFlowsAsync("ip,nw_dst=10.244.2.0/24", null);
 
-        Assert.All(found.Findings, f => Assert.Equal("peer node-b", f.Words));
+        Assert.All(found.Findings, f => Assert.Equal("peer node-b", f.OwnerName));
         Assert.Equal(["flow", "tunnel", "mesh", "membership"], found.Findings[0].Chain.Links.Select(l => l.Entity.Kind));
         Assert.Equal("Node node-b", found.Findings[0].Chain.Object!.ToString());
     }
@@ -37,8 +37,8 @@ public sealed class CauseTests
         var after = await FindFlowsAsync("ip,nw_src=10.244.1.3", null);
         var between = await FindFlowsAsync("ip,nw_src=10.244.1.3", Story.Start.AddSeconds(90));
 
-        Assert.Equal("pod default/web-0", Assert.Single(before.Findings).Words);
-        Assert.Equal("pod default/db-0", Assert.Single(after.Findings).Words);
+        Assert.Equal("pod default/web-0", Assert.Single(before.Findings).OwnerName);
+        Assert.Equal("pod default/db-0", Assert.Single(after.Findings).OwnerName);
         Assert.Empty(between.Findings);
     }
 

@@ -57,7 +57,7 @@ public sealed class DiffTests
         var diff = await NodeDifference.ComputeAsync(history, new EventBound(before, null), null, s_all, s_none);
 
         Assert.Empty(diff.Groups);
-        Assert.Equal(2, diff.PodsBetween);
+        Assert.Equal(2, diff.TransientPods);
     }
 
     [Fact]

@@ -19,9 +19,9 @@ public sealed class HistoricalResultsTests
         var times = await new StreamTimes(sample.Journal, NodeHistory.Catalog).ReadPortTimesAsync(now.State, s_none);
 
         var past = await HistoricalResults.CreateAsync(history, null, s_none);
-        var ports = await past.PortsAsync(s_none);
-        var ips = await past.IpsAsync(s_none);
-        var flows = await past.FlowsAsync(s_none);
+        var ports = await past.GetPortsAsync(s_none);
+        var ips = await past.GetIpsAsync(s_none);
+        var flows = await past.GetFlowsAsync(s_none);
 
         Same(PortResults.Ports(now.CurrentState, times), ports with { At = now.At, AsOf = null });
         Same(PortResults.Ips(now.CurrentState, times), ips with { At = now.At, AsOf = null });
@@ -36,7 +36,7 @@ public sealed class HistoricalResultsTests
         await using var sample = await SampleJournal.MakeAsync();
         await using var history = await NodeHistory.OpenAsync(sample.Path, s_none);
 
-        var ports = await (await HistoricalResults.CreateAsync(history, new EventBound(7, null), s_none)).PortsAsync(s_none);
+        var ports = await (await HistoricalResults.CreateAsync(history, new EventBound(7, null), s_none)).GetPortsAsync(s_none);
 
         Assert.Equal((7, SampleNode.Start.AddMilliseconds(1001)), (ports.AsOf!.Ordering, ports.AsOf.Time));
         Assert.Equal((sample.Path, 1, sample.Node.State.Ordering),
@@ -56,7 +56,7 @@ public sealed class HistoricalResultsTests
         await sample.Node.HappenAsync(Tunnel.Id(peer), "-", 62_000, new TunnelEvent.TunnelClosed(peer, "it left"));
         await using var history = await NodeHistory.OpenAsync(sample.Path, s_none);
 
-        var answer = await (await HistoricalResults.CreateAsync(history, null, s_none)).FlowsAsync(s_none);
+        var answer = await (await HistoricalResults.CreateAsync(history, null, s_none)).GetFlowsAsync(s_none);
 
         Assert.Equal("peer node-b", Assert.Single(answer.Flows).Cause);
     }
@@ -74,8 +74,8 @@ public sealed class HistoricalResultsTests
         await sample.Node.HappenAsync(flows, "-", 63_000, new FlowEvent.DriftFound(0, [], 0, [], Repaired: false));
         await using var history = await NodeHistory.OpenAsync(sample.Path, s_none);
 
-        var during = await (await HistoricalResults.CreateAsync(history, new EventBound(found, null), s_none)).FlowsAsync(s_none);
-        var after = await (await HistoricalResults.CreateAsync(history, null, s_none)).FlowsAsync(s_none);
+        var during = await (await HistoricalResults.CreateAsync(history, new EventBound(found, null), s_none)).GetFlowsAsync(s_none);
+        var after = await (await HistoricalResults.CreateAsync(history, null, s_none)).GetFlowsAsync(s_none);
 
         Assert.Equal([(5, "idle_timeout=60,tcp", "foreign"), (10, "ip,in_port=64", "pod default/web-0")],
             during.Flows.Select(f => (f.Table, f.Match, f.Cause)));
@@ -91,7 +91,7 @@ public sealed class HistoricalResultsTests
         await using var history = await NodeHistory.OpenAsync(sample.Path, s_none);
         var past = await HistoricalResults.CreateAsync(history, null, s_none);
 
-        var refused = await Assert.ThrowsAsync<HistoryException>(() => past.MeshAsync("blue", s_none));
+        var refused = await Assert.ThrowsAsync<HistoryException>(() => past.GetMeshAsync("blue", s_none));
 
         Assert.Contains("not in network 'blue'", refused.Message, StringComparison.Ordinal);
     }

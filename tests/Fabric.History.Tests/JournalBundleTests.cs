@@ -93,7 +93,7 @@ public sealed class JournalBundleTests
         var block = Assert.Single(now.PodCidrs);
         Assert.All(now.Ports.Values.SelectMany(p => p.Addresses), a => Assert.True(block.Contains(a.Address)));
         Assert.True(now.Bridge.Configured!.ClusterCidrs[0].Contains(block));
-        Assert.Equal(now.Ports.Keys.Order(), now.Pools.Values.Single().Allocator.Held.Keys.Order());
+        Assert.Equal(now.Ports.Keys.Order(), now.Pools.Values.Single().Allocator.Allocations.Keys.Order());
         // The cookie refers to the port's pseudonym, and the flow matches the port's redacted address.
         var web = now.Ports.Single(p => p.Value.Request!.Pod is not null);
         var text = Assert.Single(await imported.Journal.ReadTextsAsync([.. now.Flows.Programmed], s_none)).Value;
@@ -195,7 +195,8 @@ public sealed class JournalBundleTests
             Assert.False(Regex.IsMatch(text, $@"{Regex.Escape(name)}\b"), $"{name} was not redacted");
         var was = await (await HistoricalResults.CreateAsync(original, null, s_none)).AddressesAsync(s_none);
         var now = await (await HistoricalResults.CreateAsync(imported, null, s_none)).AddressesAsync(s_none);
-        Assert.Equal(was.Addresses.Select(a => (a.State, a.Place?.Node is null)).Order(), now.Addresses.Select(a => (a.State, a.Place?.Node is null)).Order());
+        Assert.Equal(was.Addresses.Select(a => (a.State, a.Assignment?.Node is null)).Order(),
+            now.Addresses.Select(a => (a.State, a.Assignment?.Node is null)).Order());
         Assert.Equal(was.Nodes!.Value.Select(n => n.State).Order(), now.Nodes!.Value.Select(n => n.State).Order());
     }
 
@@ -227,7 +228,7 @@ public sealed class JournalBundleTests
         [
             new("the cluster's Services have been read", [shop, shop with { Id = 2, PortName = "other", Port = 81 }], [], [])
             {
-                Scope = ServiceScope.Pods, AreRead = true,
+                Scope = ServiceScope.Pods, HasSynced = true,
             },
             new("EndpointSlice default/shop-x7x changed", [], [2], [new EndpointsChanged(1, [], [ServiceEndpoint.Parse("10.244.2.9:8080")])]),
         ];

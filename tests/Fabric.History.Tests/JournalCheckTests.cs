@@ -42,7 +42,7 @@ public sealed class JournalCheckTests
 
         Assert.Equal(("event", Port.Id(SampleNode.Nameless), 1L), (finding.Table, finding.Stream, finding.SequenceNr));
         Assert.Equal((11L, 11L, 8L), (finding.Row, finding.Ordering, finding.StateBefore));
-        Assert.Contains("attachment-requested/1", finding.What, StringComparison.Ordinal);
+        Assert.Contains("attachment-requested/1", finding.Description, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -82,8 +82,8 @@ public sealed class JournalCheckTests
 
         var findings = JournalCheck.Run(sample.Path, s_none).Findings;
 
-        Assert.Contains(findings, f => f.Table == "event" && f.Row is null && f.What.Contains("unreadable", StringComparison.Ordinal));
-        Assert.Contains(findings, f => f.Ordering > 400 && f.What.Contains("does not match its checksum", StringComparison.Ordinal));
+        Assert.Contains(findings, f => f.Table == "event" && f.Row is null && f.Description.Contains("unreadable", StringComparison.Ordinal));
+        Assert.Contains(findings, f => f.Ordering > 400 && f.Description.Contains("does not match its checksum", StringComparison.Ordinal));
     }
 
     private static bool IsFound(string path)

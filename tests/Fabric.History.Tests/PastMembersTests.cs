@@ -29,7 +29,7 @@ public sealed class PastMembersTests
             now.Members.Select(m => (m.Node.Value, m.State, m.IsSingleton)));
         // The pod CIDRs come from the node's tunnels and its own allocation.
         Assert.Equal(["10.244.1.0/24", "10.244.2.0/24"], now.Members.SelectMany(m => m.PodCidrs).Select(c => c.ToString()));
-        var mesh = await (await HistoricalResults.CreateAsync(history, null, s_none)).MeshAsync(null, s_none);
+        var mesh = await (await HistoricalResults.CreateAsync(history, null, s_none)).GetMeshAsync(null, s_none);
         Assert.Equal("unreachable", Assert.Single(mesh.Peers).State);
     }
 
@@ -41,7 +41,7 @@ public sealed class PastMembersTests
         await CopyAsync(sample, 42, 62, new MembershipEvent.MemberUnreachable(new NodeName("node-b"), 1, "its lease ran out", At(62)));
         await using var history = await NodeHistory.OpenAsync(sample.Path, s_none);
 
-        var members = await (await HistoricalResults.CreateAsync(history, null, s_none)).MembersAsync(s_none);
+        var members = await (await HistoricalResults.CreateAsync(history, null, s_none)).GetMembersAsync(s_none);
 
         Assert.Equal("up", members.Members[1].State);
         Assert.Contains("event #41 of membership/fabric", members.AsOf!.StoppedAt, StringComparison.Ordinal);
@@ -54,12 +54,12 @@ public sealed class PastMembersTests
         await using var history = await NodeHistory.OpenAsync(sample.Path, s_none);
         var past = await HistoricalResults.CreateAsync(history, null, s_none);
 
-        await Assert.ThrowsAsync<HistoryException>(() => past.MembersAsync(s_none));
-        Assert.Equal("open", Assert.Single((await past.MeshAsync(null, s_none)).Peers).State);
+        await Assert.ThrowsAsync<HistoryException>(() => past.GetMembersAsync(s_none));
+        Assert.Equal("open", Assert.Single((await past.GetMeshAsync(null, s_none)).Peers).State);
     }
 
     private static async Task<MembersResult> AtAsync(NodeHistory history, long ordering) =>
-        await (await HistoricalResults.CreateAsync(history, new EventBound(ordering, null), s_none)).MembersAsync(s_none);
+        await (await HistoricalResults.CreateAsync(history, new EventBound(ordering, null), s_none)).GetMembersAsync(s_none);
 
     private static DateTimeOffset At(int seconds) => SampleNode.Start.AddSeconds(seconds);
 

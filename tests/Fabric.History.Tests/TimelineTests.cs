@@ -18,7 +18,7 @@ public sealed class TimelineTests
         Assert.Equal(["interface: the pod's namespace is gone", null], runs.Select(r => r.Failure));
         Assert.Equal(["requested", "address", "ofport", "flows confirmed", "interface", "port", "ready"], runs[1].Stages.Select(s => s.Name));
         Assert.Equal([0, 2, 2, 5, 7, 8, 9], runs[1].Stages.Select(s => s.Milliseconds));
-        Assert.Equal([0, 2, 0, 3, 2, 1, 1], runs[1].Stages.Select(s => s.Took));
+        Assert.Equal([0, 2, 0, 3, 2, 1, 1], runs[1].Stages.Select(s => s.DurationMs));
         Assert.All(runs, r => Assert.Equal("Pod default/db-0", r.Pod!.ToString()));
     }
 
@@ -44,7 +44,7 @@ public sealed class TimelineTests
 
         Assert.Equal([Story.Web, Story.Db, Story.Db], assignments.Select(h => h.Attachment));
         Assert.Equal(["detach requested: CNI DEL", "attachment failed at interface: the pod's namespace is gone", null],
-            assignments.Select(h => h.Why));
+            assignments.Select(h => h.ReleaseReason));
         Assert.Equal(Story.Start.AddMilliseconds(1001), assignments[0].From);
         Assert.Equal(Story.Start.AddMilliseconds(60_013), assignments[0].To);
         Assert.Null(assignments[2].To);

@@ -130,7 +130,7 @@ public sealed class SimulatedKubernetesApi(ApiState state, string fieldManager =
                     {
                         "DELETED" => new WatchEvent<T>.Deleted(Read(kind, read.Object)),
                         "BOOKMARK" => new WatchEvent<T>.Bookmark(Meta.Version(read.Object)!),
-                        _ => new WatchEvent<T>.Put(Read(kind, read.Object), IsNew: read.Type == "ADDED"),
+                        _ => new WatchEvent<T>.Upserted(Read(kind, read.Object), IsNew: read.Type == "ADDED"),
                     };
                     cancellationToken.ThrowIfCancellationRequested();
                 }

@@ -23,7 +23,7 @@ internal sealed class StandInAgent : IAsyncDisposable
     public static async Task<StandInAgent> StartAsync(string node, IPAddress address, ClusterStoreUri.Kubernetes store, Func<Address?> leader)
     {
         var agent = new StandInAgent(store);
-        var certificates = await AgentCertificates.OpenAsync(new AuthoritySecret(agent._api, store.Target.Namespace), node, address, new CertificateTimes(),
+        var certificates = await AgentCertificates.OpenAsync(new AuthoritySecret(agent._api, store.Target.Namespace), node, address, new CertificateTimings(),
             TimeProvider.System, static _ => { }, agent._stop.Token);
         var options = new AgentClusterOptions(node, new IPEndPoint(address, 0))
         {

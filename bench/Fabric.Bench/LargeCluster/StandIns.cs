@@ -121,7 +121,7 @@ internal sealed class StandIns(ClusterLayout layout, IPAddress address, ClusterS
     private async Task TakeSlotAsync(int number)
     {
         var holder = _members[number % _members.Count];
-        var record = new SlotRecord(ClusterLayout.NodeName(number), "stand-in") { IsRenewedRarely = true };
+        var record = new SlotRecord(ClusterLayout.NodeName(number), "stand-in") { HasLongLease = true };
         var slot = new MemberSlotLease(holder.Store, number, 0, record, new AgentClusterOptions("", new(address, 0)).LeaseDuration, TimeProvider.System);
         await slot.WriteAsync(CancellationToken.None);
         holder.Run(async token =>

@@ -41,11 +41,11 @@ internal sealed partial class EntityActor<TState>
         {
             switch (effect)
             {
-                case Effect.ReplyToWaiters answer:
-                    Reply(answer.Topic, new AskResult.Replied(answer.Reply));
+                case Effect.ReplyToWaiters reply:
+                    Reply(reply.Topic, new AskResult.Replied(reply.Reply));
                     break;
-                case Effect.RejectWaiters refuse:
-                    Reply(refuse.Topic, new AskResult.Rejected(refuse.Reason));
+                case Effect.RejectWaiters reject:
+                    Reply(reject.Topic, new AskResult.Rejected(reject.Reason));
                     break;
                 case Effect.Ask ask:
                     // The outcome goes through the host, because this actor may be passivated by then.
@@ -61,9 +61,9 @@ internal sealed partial class EntityActor<TState>
                 case Effect.CancelTimer cancel:
                     Timers.Cancel(cancel.Key);
                     break;
-                case Effect.CallDriver drive:
+                case Effect.CallDriver driverCall:
                     var driver = _host.Driver ?? throw new InvariantBrokenException($"{slot.Id} calls a driver, but the host has none");
-                    driver.Start(new DriverRequest(slot.Id, drive.Call, correlation, causation, ordering));
+                    driver.Start(new DriverRequest(slot.Id, driverCall.Call, correlation, causation, ordering));
                     break;
                 default:
                     throw new InvariantBrokenException($"unknown effect {effect}");

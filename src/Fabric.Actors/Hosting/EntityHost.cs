@@ -94,9 +94,9 @@ public sealed partial class EntityHost : IEntityHost, IDisposable
 
     public Task<AskResult> AskAsync(PersistenceId to, ICommand command, AskContext context)
     {
-        var answer = new TaskCompletionSource<AskResult>(TaskCreationOptions.RunContinuationsAsynchronously);
-        Ask(to, command, context, result => answer.TrySetResult(result));
-        return answer.Task;
+        var completion = new TaskCompletionSource<AskResult>(TaskCreationOptions.RunContinuationsAsynchronously);
+        Ask(to, command, context, result => completion.TrySetResult(result));
+        return completion.Task;
     }
 
     public void Tell(PersistenceId to, ICommand command, CorrelationId correlation, Causation? causation = null) =>

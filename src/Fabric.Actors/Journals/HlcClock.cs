@@ -98,7 +98,7 @@ public sealed class HlcClock
 
 /// <summary>The clock's reading for one event.</summary>
 /// <param name="Wall">The wall clock as it was read for this event.</param>
-/// <param name="Stepped">
+/// <param name="ClockStep">
 /// How far the wall clock has jumped since the previous reading (negative: backwards), for a ClockStepped event; null if it has not.
 /// </param>
-public readonly record struct HlcReading(Hlc Hlc, DateTimeOffset Wall, TimeSpan? Stepped);
+public readonly record struct HlcReading(Hlc Hlc, DateTimeOffset Wall, TimeSpan? ClockStep);

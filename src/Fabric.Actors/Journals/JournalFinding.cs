@@ -10,4 +10,4 @@ namespace Fabric.Actors;
 /// <param name="StateBefore">The journal position of the last intact state snapshot before the damage; null if there is none.</param>
 public sealed record JournalFinding(
     string Table, long? Row, long? Ordering, PersistenceId? Stream, long? SequenceNr,
-    [property: JsonPropertyName("what")] string What, long? StateBefore = null);
+    [property: JsonPropertyName("what")] string Description, long? StateBefore = null);

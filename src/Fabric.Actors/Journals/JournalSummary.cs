@@ -12,7 +12,7 @@ namespace Fabric.Actors;
 /// <param name="Uncovered">The oldest event that no snapshot of its stream covers: compaction keeps it, however old it is.</param>
 public sealed record JournalSummary(
     int Format,
-    [property: JsonPropertyName("horizon")] JournalExtent Horizon,
+    [property: JsonPropertyName("horizon")] JournalExtent Extent,
     long LogBytes,
     long FreeBytes,
     long Streams,
@@ -26,8 +26,8 @@ public sealed record JournalSummary(
     JournalEventPosition? Uncovered)
 {
     /// <summary>The first journal position from which every state can be rebuilt; null if there is none.</summary>
-    public long? StatesFrom => Horizon.DroppedThrough == 0 ? Horizon.FirstOrdering
-        : States.Where(s => s >= Horizon.DroppedThrough).Cast<long?>().FirstOrDefault();
+    public long? StatesFrom => Extent.DroppedThrough == 0 ? Extent.FirstOrdering
+        : States.Where(s => s >= Extent.DroppedThrough).Cast<long?>().FirstOrDefault();
 }
 
 /// <summary>The number of events that have one manifest.</summary>

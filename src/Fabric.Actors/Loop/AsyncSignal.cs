@@ -23,7 +23,7 @@ public sealed class AsyncSignal
         {
             cancellationToken.ThrowIfCancellationRequested();
             _waiter = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            using (cancellationToken.Register(static self => ((AsyncSignal)self!).Cancelled(), this))
+            using (cancellationToken.Register(static self => ((AsyncSignal)self!).OnCancelled(), this))
                 await _waiter.Task;
         }
         _set = false;
@@ -46,7 +46,7 @@ public sealed class AsyncSignal
         }
     }
 
-    private void Cancelled() => _loop.Post(static self => ((AsyncSignal)self!).Wake(), this);
+    private void OnCancelled() => _loop.Post(static self => ((AsyncSignal)self!).Wake(), this);
 
     private void Wake()
     {

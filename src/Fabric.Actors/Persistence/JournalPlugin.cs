@@ -82,7 +82,7 @@ public sealed class JournalPlugin : ActorBase
         var (host, journal) = (slot.Host, slot.Kind.Journal);
         var after = slot.SequenceNr;
         var tried = new List<Append>();
-        for (var unknowns = 0; ;)
+        for (var unknownOutcomes = 0; ;)
         {
             // Each attempt has its own commit id, by which it is recognised if it takes effect after its outcome was reported as unknown.
             var append = BuildAppend(events, slot, after);
@@ -93,7 +93,7 @@ public sealed class JournalPlugin : ActorBase
             if (outcome is AppendOutcome.Unknown { Reason: var reason })
             {
                 host.Observer.AppendOutcomeUnknown(slot.Id, reason);
-                await Task.Delay(TimeSpan.FromMilliseconds(5 << unknowns++), host.Time, host.Stopping);
+                await Task.Delay(TimeSpan.FromMilliseconds(5 << unknownOutcomes++), host.Time, host.Stopping);
             }
             else
                 reason = "the stream has new events of another writer, but they can't be read";
@@ -102,7 +102,7 @@ public sealed class JournalPlugin : ActorBase
                 // A conflict without newer events: the other writer has pruned them. Recovery gets the state from its snapshot.
                 if (slot.Kind.Shared is not null && outcome is AppendOutcome.Conflict)
                     throw new WriteConflictException(slot.Id);
-                if (unknowns == 0 || unknowns == host.Options.MaxUnknownOutcomes)
+                if (unknownOutcomes == 0 || unknownOutcomes == host.Options.MaxUnknownOutcomes)
                     throw new JournalException($"append to {slot.Id}", reason, isTransient: true);
             }
             else if (tried.Find(t => t.CommitId == first.CommitId) is { } ownAppend)
@@ -142,7 +142,7 @@ public sealed class JournalPlugin : ActorBase
         foreach (var item in events)
         {
             var reading = host.Clock.Next();
-            if (reading.Stepped is { } step)
+            if (reading.ClockStep is { } step)
                 host.Observer.ClockStepped(step);
             var origin = shared?.Origins.OriginOf(item.Event);
             envelopes.Add(new EventEnvelope

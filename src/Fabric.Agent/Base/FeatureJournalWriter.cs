@@ -22,7 +22,7 @@ public sealed class FeatureJournalWriter : IAsyncDisposable
     private readonly EntityHost _host;
     private readonly HlcClock _clock;
     private readonly Retention _retention;
-    private IEvent? _unconfirmed;
+    private IEvent? _unconfirmedEvent;
     private long _sequenceNr;
     private long _ordering;
     private long _bytesSinceSnapshot;
@@ -56,9 +56,9 @@ public sealed class FeatureJournalWriter : IAsyncDisposable
         }
         catch (JournalException e) when (!e.IsTransient && !e.IsNewerFormat && !e.IsDiskFault)
         {
-            var keptAs = JournalFile.MoveAside(path, time);
+            var backupPath = JournalFile.MoveAside(path, time);
             log.LogWarning("the journal of {Feature} is damaged, so the agent starts a new one; the damaged one is kept as {Path}: {Reason}",
-                feature.Title, keptAs, e.Message);
+                feature.Title, backupPath, e.Message);
             return await read(SqliteNodeJournal.Open(path));
         }
         catch (JournalException e)
@@ -96,7 +96,7 @@ public sealed class FeatureJournalWriter : IAsyncDisposable
     {
         try
         {
-            if (_unconfirmed is not null && await AppendAsync(null) is { } earlierFault)
+            if (_unconfirmedEvent is not null && await AppendAsync(null) is { } earlierFault)
                 return earlierFault;
 
             foreach (var change in changesFrom(State))
@@ -125,18 +125,18 @@ public sealed class FeatureJournalWriter : IAsyncDisposable
     /// <param name="change">Null only checks whether the last change, whose outcome is unknown, reached the journal.</param>
     private async Task<string?> AppendAsync(IEvent? change)
     {
-        _unconfirmed = change ?? _unconfirmed;
-        var answer = await _host.AskAsync(_stream, new FeatureRecorder.Record(change), new AskContext(CorrelationId.None, WriteTimeout));
-        if (answer is not AskResult.Replied)
-            return answer is AskResult.Unavailable unavailable ? unavailable.Reason : $"{answer}";
+        _unconfirmedEvent = change ?? _unconfirmedEvent;
+        var result = await _host.AskAsync(_stream, new FeatureRecorder.Record(change), new AskContext(CorrelationId.None, WriteTimeout));
+        if (result is not AskResult.Replied)
+            return result is AskResult.Unavailable unavailable ? unavailable.Reason : $"{result}";
 
         if (change is not null || (await Events.ReadHeadAsync(_stream, CancellationToken.None)).LastSequenceNr > _sequenceNr)
         {
-            (_ordering, State) = (Events.LastOrdering, _feature.Apply(State, ++_sequenceNr, _unconfirmed!));
-            _bytesSinceSnapshot += _feature.Events.SeparateCatalog!.Encode(_unconfirmed!).Length;
+            (_ordering, State) = (Events.LastOrdering, _feature.Apply(State, ++_sequenceNr, _unconfirmedEvent!));
+            _bytesSinceSnapshot += _feature.Events.SeparateCatalog!.Encode(_unconfirmedEvent!).Length;
         }
 
-        _unconfirmed = null;
+        _unconfirmedEvent = null;
         return null;
     }
 

@@ -24,7 +24,7 @@ public sealed class ClusterLink(
 {
     private static readonly TimeSpan ReopenDelay = TimeSpan.FromSeconds(1);
 
-    private readonly StoreConnectivity _contact = local.Contact;
+    private readonly StoreConnectivity _connectivity = local.Connectivity;
     private IClusterStore? _store;
     private ClusterParticipant? _participant;
     private MeshFollower? _mesh;
@@ -36,9 +36,9 @@ public sealed class ClusterLink(
     private ImmutableArray<NodeInterface>? _interfaces;
 
     /// <summary>Why the store can't be read, or null.</summary>
-    public string? StoreFault => _contact.Fault;
+    public string? StoreFault => _connectivity.Fault;
 
-    public ChangeSignal Changes => _contact.Changes;
+    public ChangeSignal Changes => _connectivity.Changes;
 
     /// <summary>The Akka cluster's choice of node for the singletons; null without remoting.</summary>
     public SingletonPlacement? Placement { get; init; }
@@ -68,13 +68,13 @@ public sealed class ClusterLink(
     public ClusterEntities? Entities => _participant?.Entities;
 
     /// <summary>Whether the store has stopped delivering a stream's events.</summary>
-    public bool IsInterrupted(PersistenceId stream) => _contact.IsInterrupted(stream.ToString());
+    public bool IsInterrupted(PersistenceId stream) => _connectivity.IsInterrupted(stream.ToString());
 
     /// <summary>Publishes this node's interfaces to the cluster, now or when the node joins.</summary>
-    public void Publish(ImmutableArray<NodeInterface> interfaces)
+    public void PublishInterfaces(ImmutableArray<NodeInterface> interfaces)
     {
         _interfaces = interfaces;
-        _participant?.Publish(interfaces);
+        _participant?.PublishInterfaces(interfaces);
     }
 
     /// <summary>The cluster's overlay; null until the mesh has been read.</summary>
@@ -91,7 +91,7 @@ public sealed class ClusterLink(
     public ClusterStatus Read() => new(
         node.Options.ClusterStore.ToString(),
         StoreFault is null,
-        _contact.LastContactAt,
+        _connectivity.LastContactAt,
         Leader,
         IsLeader,
         _members?.State is { } members && _podCidrs?.State is { } podCidrs ? MemberView.Of(members, podCidrs.CidrsOf) : [],
@@ -113,17 +113,17 @@ public sealed class ClusterLink(
         var context = new FollowContext(
             store, replicas, node.Streams.Catalog, local.Projection,
             new ClusterEventCopies(local.Host, local.Projection, loggers.CreateLogger<ClusterEventCopies>()),
-            _contact, time, loggers.CreateLogger<StreamFollower>());
+            _connectivity, time, loggers.CreateLogger<StreamFollower>());
         _participant = new ClusterParticipant(
             new GuardedClusterStore(replicas), node, local.Host, incarnation, access.RaiseIncarnation, local.PodCidrs.TryLeaveAsync,
-            kubernetes, Placement, _contact, time, loggers)
+            kubernetes, Placement, _connectivity, time, loggers)
         { ReachableAgents = ReachableAgents, Controllers = features.Controllers };
         if (_interfaces is { } interfaces)
-            _participant.Publish(interfaces);
-        var level = new JournalFormatUpgrader(local.Projection.Journal, time, loggers.CreateLogger<JournalFormatUpgrader>());
+            _participant.PublishInterfaces(interfaces);
+        var upgrader = new JournalFormatUpgrader(local.Projection.Journal, time, loggers.CreateLogger<JournalFormatUpgrader>());
         _mesh = new MeshFollower(node, local.Host, local.Projection);
         _podCidrs = new PodCidrFollower(node, local.PodCidrs, onPodCidrsConfirmed, loggers.CreateLogger<PodCidrFollower>());
-        _members = new MembershipFollower(node, local.MembershipStatus, _participant, level);
+        _members = new MembershipFollower(node, local.MembershipStatus, _participant, upgrader);
         _networks = new NetworksFollower(node);
         _networkMeshes = new NetworkMeshes(node, local.Host, local.Projection, _networks, context);
         _followers = [_members, _podCidrs, _mesh, _networks, .. features.Followers];
@@ -136,8 +136,8 @@ public sealed class ClusterLink(
         await TaskGroup.RunAsync(groupToken =>
             [
                 .. _followers.Select(f => f.RunAsync(context, groupToken)),
-                _networkMeshes.RunAsync(groupToken), _participant.RunAsync(groupToken), level.RunAsync(groupToken),
-                replicas.AuditAsync(() => IsLeader, () => _contact.IsInterrupted(SingletonLeaseRecord.LeaseName), groupToken),
+                _networkMeshes.RunAsync(groupToken), _participant.RunAsync(groupToken), upgrader.RunAsync(groupToken),
+                replicas.AuditAsync(() => IsLeader, () => _connectivity.IsInterrupted(SingletonLeaseRecord.LeaseName), groupToken),
             ], cancellationToken);
     }
 
@@ -146,7 +146,7 @@ public sealed class ClusterLink(
             loggers.CreateLogger<ClusterReplicas>())
         {
             OnRebuilt = () => _participant?.RenewLease(),
-            ReportLoss = loss => _contact.Report("rebuild", loss),
+            ReportLoss = loss => _connectivity.Report("rebuild", loss),
             ReadKubernetesClusterAsync = token => kubernetes?.ReadClusterUidAsync(token) ?? Task.FromResult<string?>(null),
         };
 
@@ -158,9 +158,9 @@ public sealed class ClusterLink(
         if (final >= newest)
             return new UpgradeStatus(final, IsFinal: true, [], finalizeAfter, null);
         ImmutableArray<string> lagging = [.. members?.UpgradeBlockers(newest) ?? []];
-        return new UpgradeStatus(final, IsFinal: false, lagging, finalizeAfter, lagging.IsEmpty ? members?.ReadByAll?.Since + finalizeAfter : null)
+        return new UpgradeStatus(final, IsFinal: false, lagging, finalizeAfter, lagging.IsEmpty ? members?.CommonLevel?.Since + finalizeAfter : null)
         {
-            IsNewCluster = members is { IsNew: true } && members.ReadByAll?.Level == newest,
+            IsNewCluster = members is { IsNew: true } && members.CommonLevel?.Level == newest,
         };
     }
 
@@ -186,12 +186,12 @@ public sealed class ClusterLink(
             try
             {
                 var store = access.OpenStore();
-                _contact.ClearFault("");
+                _connectivity.ClearFault("");
                 return store;
             }
             catch (JournalException e)
             {
-                _contact.RecordFailure("", e.Message);
+                _connectivity.RecordFailure("", e.Message);
                 await Task.Delay(ReopenDelay, time, cancellationToken);
             }
         }
@@ -206,7 +206,7 @@ public sealed record ClusterAccess(Func<IClusterStore> OpenStore, Action<long> R
 
 /// <summary>The parts of this node that the cluster's streams act on.</summary>
 public sealed record LocalNodeServices(
-    EntityHost Host, NodeProjection Projection, StoreConnectivity Contact, MembershipStatus MembershipStatus, PodCidrReconciler PodCidrs,
+    EntityHost Host, NodeProjection Projection, StoreConnectivity Connectivity, MembershipStatus MembershipStatus, PodCidrReconciler PodCidrs,
     NetworkReconciler Networks);
 
 /// <summary>The cluster as a node knows it at one moment.</summary>

@@ -23,23 +23,23 @@ public sealed partial class ClusterOperations
         {
             AskResult.Replied { Reply: VirtualNetworks.Reply.Created created } => new OperationOutcome.Done(
                 $"network {network} has VNI {created.Vni} and {string.Join(", ", subnets.Select(s => s.Cidr))}{(isRouted ? ", and is routed" : "")}"),
-            var answer => ToFailure(answer),
+            var result => ToFailure(result),
         };
     }
 
     public async Task<OperationOutcome> DeleteNetworkAsync(NetworkName network, CancellationToken cancellationToken) =>
-        await AskNetworksAsync(new VirtualNetworks.Command.Delete(network), cancellationToken) is not AskResult.Replied and var answer
-            ? ToFailure(answer)
+        await AskNetworksAsync(new VirtualNetworks.Command.Delete(network), cancellationToken) is not AskResult.Replied and var result
+            ? ToFailure(result)
             : new OperationOutcome.Done($"network {network} is deleted");
 
     /// <summary>Allocates this node's blocks, the parts of the network's subnets that it assigns to its pods.</summary>
-    /// <param name="needsMoreV6">Requests an extra block: true for IPv6, false for IPv4, null for none.</param>
+    /// <param name="extraIsV6">Requests an extra block: true for IPv6, false for IPv4, null for none.</param>
     /// <param name="mayBeReleasing">Whether an earlier request to release blocks may still be in flight.</param>
     /// <returns><see cref="VirtualNetworks.Reply.NodeBlocksAllocated"/>; rejected as <c>unknown-network</c> or <c>blocks-exhausted</c>.</returns>
     public Task<AskResult> AllocateBlocksAsync(
-        NetworkName network, ImmutableArray<Cidr> inUse, bool? needsMoreV6, bool mayBeReleasing, CancellationToken cancellationToken) =>
+        NetworkName network, ImmutableArray<Cidr> inUse, bool? extraIsV6, bool mayBeReleasing, CancellationToken cancellationToken) =>
         AskNetworksAsync(
-            new VirtualNetworks.Command.AllocateBlocks(network, Self, mayBeReleasing) { InUse = inUse, ExtraBlockIsV6 = needsMoreV6 }, cancellationToken);
+            new VirtualNetworks.Command.AllocateBlocks(network, Self, mayBeReleasing) { InUse = inUse, ExtraBlockIsV6 = extraIsV6 }, cancellationToken);
 
     /// <summary>Releases this node's blocks. Call it only once a synced event in this node's journal records that they are no longer used here.</summary>
     public Task<AskResult> ReleaseBlocksAsync(NetworkName network, ImmutableArray<Cidr>? onlyBlocks, string reason, CancellationToken cancellationToken) =>

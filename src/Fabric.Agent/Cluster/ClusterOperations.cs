@@ -26,8 +26,8 @@ public sealed partial class ClusterOperations(
         if (getCluster() is not { } cluster)
             return NotJoined();
         var drain = new Membership.Command.Drain(name, isDrained, ByOperator);
-        return await cluster.Entities.Membership.AskAsync(drain, cancellationToken) is not AskResult.Replied and var answer
-            ? ToFailure(answer)
+        return await cluster.Entities.Membership.AskAsync(drain, cancellationToken) is not AskResult.Replied and var result
+            ? ToFailure(result)
             : new OperationOutcome.Done(isDrained
                 ? $"node {name} takes no new pods. Once its pods are gone, stop its agent to remove it from the cluster"
                 : $"node {name} takes pods again");
@@ -52,13 +52,13 @@ public sealed partial class ClusterOperations(
         }
         var remove = new Membership.Command.Remove(name, uid, isForced, ByOperator, lease);
         var entities = cluster.Entities;
-        var answer = await entities.Membership.AskAsync(remove, cancellationToken);
-        if (answer is not AskResult.Replied { Reply: Membership.Reply.Removed removed })
-            return ToFailure(answer);
-        answer = await entities.PodCidr.AskAsync(new PodCidr.Command.Free(removed.Nodes, $"removed {ByOperator}"), cancellationToken);
+        var result = await entities.Membership.AskAsync(remove, cancellationToken);
+        if (result is not AskResult.Replied { Reply: Membership.Reply.Removed removed })
+            return ToFailure(result);
+        result = await entities.PodCidr.AskAsync(new PodCidr.Command.Free(removed.Nodes, $"removed {ByOperator}"), cancellationToken);
         // The removal stays in effect. The leader frees the blocks that the removed nodes still hold.
-        if (answer is not AskResult.Replied { Reply: PodCidr.Reply.Freed { Cidrs: var freed } })
-            return ToFailure(answer);
+        if (result is not AskResult.Replied { Reply: PodCidr.Reply.Freed { Cidrs: var freed } })
+            return ToFailure(result);
         var networks = await entities.Get(VirtualNetworks.Stream).AskAsync(
             new VirtualNetworks.Command.FreeNodes(removed.Nodes, $"removed {ByOperator}"), cancellationToken);
         if (networks is not AskResult.Replied)
@@ -72,8 +72,8 @@ public sealed partial class ClusterOperations(
         if (getCluster() is not { } cluster)
             return NotJoined();
         var finalize = new Membership.Command.FinalizeUpgrade(node.Options.NodeName, node.Streams.Catalog.Level, ByOperator);
-        return await cluster.Entities.Membership.AskAsync(finalize, cancellationToken) is not AskResult.Replied and var answer
-            ? ToFailure(answer)
+        return await cluster.Entities.Membership.AskAsync(finalize, cancellationToken) is not AskResult.Replied and var result
+            ? ToFailure(result)
             : new OperationOutcome.Done("the upgrade is final; agents of earlier releases can no longer join");
     }
 
@@ -83,9 +83,9 @@ public sealed partial class ClusterOperations(
             return NotJoined();
         if (RoutedCidrs().Where(range.Cidr.Overlaps).ToList() is [var used, ..])
             return new OperationOutcome.Refused(RejectionCode.ClusterCidrInvalid, $"{range.Cidr} overlaps {used}, a pool of pod addresses: choose another range");
-        var answer = await RefreshMembersAsync(cluster.Entities, cancellationToken)
+        var result = await RefreshMembersAsync(cluster.Entities, cancellationToken)
             ?? await cluster.Entities.PodCidr.AskAsync(new PodCidr.Command.Add(range), cancellationToken);
-        return answer is AskResult.Replied ? new OperationOutcome.Done($"{range} is a cluster CIDR") : ToFailure(answer);
+        return result is AskResult.Replied ? new OperationOutcome.Done($"{range} is a cluster CIDR") : ToFailure(result);
     }
 
     /// <summary>
@@ -99,10 +99,10 @@ public sealed partial class ClusterOperations(
     private OperationOutcome.Unavailable NotJoined() => new(
         $"this node has not joined the cluster{(storeFault() is { } fault ? $"; the cluster store: {fault}" : "")}");
 
-    private static OperationOutcome ToFailure(AskResult answer) => answer switch
+    private static OperationOutcome ToFailure(AskResult result) => result switch
     {
         AskResult.Rejected { Reason: var reason } => new OperationOutcome.Refused(reason.Code, reason.Message),
         AskResult.Unavailable unavailable => new OperationOutcome.Unavailable(unavailable.Reason),
-        _ => throw new InvariantBrokenException($"unexpected answer {answer}"),
+        _ => throw new InvariantBrokenException($"unexpected answer {result}"),
     };
 }

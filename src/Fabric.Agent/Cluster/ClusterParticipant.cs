@@ -15,7 +15,7 @@ namespace Fabric.Agent.Cluster;
 /// <param name="kubernetes">Null outside Kubernetes.</param>
 /// <param name="placement">The Akka cluster's choice of node for the singletons; null without remoting.</param>
 public sealed class ClusterParticipant(IClusterStore store, NodeParameters node, EntityHost host, long incarnation, Action<long> raiseIncarnation,
-    Func<Task<bool>> tryLeave, IKubernetesLink? kubernetes, SingletonPlacement? placement, StoreConnectivity contact,
+    Func<Task<bool>> tryLeave, IKubernetesLink? kubernetes, SingletonPlacement? placement, StoreConnectivity connectivity,
     TimeProvider time, ILoggerFactory loggers)
 {
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
@@ -26,7 +26,7 @@ public sealed class ClusterParticipant(IClusterStore store, NodeParameters node,
     private ImmutableArray<NodeInterface>? _interfaces;
     private NodeLeaseRecord? _record;
     private SingletonHost? _singletons;
-    private CancellationTokenSource? _membership;
+    private CancellationTokenSource? _membershipCancellation;
     private long _removedIncarnation;
     private string? _knownObjectUid;
 
@@ -47,14 +47,14 @@ public sealed class ClusterParticipant(IClusterStore store, NodeParameters node,
         while (true)
         {
             using var membership = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-            _membership = membership;
+            _membershipCancellation = membership;
             try
             {
                 await ParticipateAsync(Math.Max(_incarnation - 1, _removedIncarnation), membership.Token, cancellationToken);
             }
             finally
             {
-                _membership = null;
+                _membershipCancellation = null;
             }
             cancellationToken.ThrowIfCancellationRequested();
             RaiseIncarnation(_incarnation + 1);
@@ -63,7 +63,7 @@ public sealed class ClusterParticipant(IClusterStore store, NodeParameters node,
     }
 
     /// <inheritdoc cref="NodeLease.PublishInterfaces"/>
-    public void Publish(ImmutableArray<NodeInterface> interfaces)
+    public void PublishInterfaces(ImmutableArray<NodeInterface> interfaces)
     {
         _interfaces = interfaces;
         _lease?.PublishInterfaces(interfaces);
@@ -87,7 +87,7 @@ public sealed class ClusterParticipant(IClusterStore store, NodeParameters node,
         _knownObjectUid = null;
         _removedIncarnation = Math.Max(_removedIncarnation, removed);
         if (_record is { } record && record.Incarnation <= _removedIncarnation)
-            _membership?.Cancel();
+            _membershipCancellation?.Cancel();
     }
 
     private async Task ParticipateAsync(long lastIncarnation, CancellationToken membership, CancellationToken cancellationToken)
@@ -108,8 +108,8 @@ public sealed class ClusterParticipant(IClusterStore store, NodeParameters node,
         var lease = new NodeLease(store, identity, node.Options.LeaseDuration, time, loggers.CreateLogger<NodeLease>())
         {
             Reachability = ReachableAgents,
-            Renewed = () => contact.RecordSuccess(NodeLeaseRecord.Prefix),
-            Interrupted = reason => contact.RecordFailure(NodeLeaseRecord.Prefix, reason),
+            Renewed = () => connectivity.RecordSuccess(NodeLeaseRecord.Prefix),
+            Interrupted = reason => connectivity.RecordFailure(NodeLeaseRecord.Prefix, reason),
         };
         (_lease, _record) = (lease, null);
         if (_interfaces is { } interfaces)
@@ -135,19 +135,19 @@ public sealed class ClusterParticipant(IClusterStore store, NodeParameters node,
             new SingletonLeaseRecord(_record.Node, _record.Uid, _record.Incarnation), () => host, time, loggers.CreateLogger<SingletonHost>(),
             Controllers, kubernetes is null ? null : kubernetes.FollowNodes, placement, ReachableAgents)
         {
-            StoreFaulted = fault => contact.Report(SingletonLeaseRecord.LeaseName, fault),
+            StoreFaulted = fault => connectivity.Report(SingletonLeaseRecord.LeaseName, fault),
         };
         using var stopSingletons = new CancellationTokenSource();
         var singletons = _singletons.RunAsync(stopSingletons.Token);
-        var end = await lease.RunAsync(membership);
+        var renewalResult = await lease.RunAsync(membership);
         // Announce the shutdown before releasing the singletons, so that the next leader sees it in its first pass.
-        if (end is LeaseRenewalResult.Stopped && cancellationToken.IsCancellationRequested)
+        if (renewalResult is LeaseRenewalResult.Stopped && cancellationToken.IsCancellationRequested)
             await AnnounceShutdownAsync(lease);
         // Cancel on this loop: the cancelled tasks must not continue on another thread.
         stopSingletons.Cancel();
         await singletons;
-        contact.ClearFault(SingletonLeaseRecord.LeaseName);
-        if (end is LeaseRenewalResult.Displaced displaced)
+        connectivity.ClearFault(SingletonLeaseRecord.LeaseName);
+        if (renewalResult is LeaseRenewalResult.Displaced displaced)
             throw new AgentException($"{displaced.Describe()}; this agent stops, and the other one takes over");
     }
 

@@ -32,7 +32,7 @@ public sealed class LocalBlocks(NodeProjection projection, IEntityHost host, Tim
     public bool TryReserve(PersistenceId pool, AttachmentId attachment)
     {
         var state = StateOf(pool);
-        if (state.Allocator.Held.ContainsKey(attachment) || _reserved.Contains((pool, attachment)))
+        if (state.Allocator.Allocations.ContainsKey(attachment) || _reserved.Contains((pool, attachment)))
             return true;
         return !_shrinking.Contains(pool) && state.CountFree() > CountPending(pool) && _reserved.Add((pool, attachment));
     }
@@ -107,7 +107,7 @@ public sealed class LocalBlocks(NodeProjection projection, IEntityHost host, Tim
     }
 
     private int CountPending(PersistenceId pool) =>
-        _reserved.Count(reservation => reservation.Pool == pool && !StateOf(pool).Allocator.Held.ContainsKey(reservation.Attachment));
+        _reserved.Count(reservation => reservation.Pool == pool && !StateOf(pool).Allocator.Allocations.ContainsKey(reservation.Attachment));
 
     private int CountQuarantined(PersistenceId pool, Cidr block) => StateOf(pool).Allocator.QuarantinedAt(time.GetUtcNow()).Count(block.Contains);
 

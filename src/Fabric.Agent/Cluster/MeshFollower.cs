@@ -36,7 +36,7 @@ public sealed class MeshFollower(NodeParameters node, IEntityHost host, NodeProj
     /// Whether the mesh has been read and this node's journal has all its tunnels. Only then do their flows survive a reconcile pass. The journal gets the
     /// tunnels some events after the mesh was read.
     /// </summary>
-    public bool IsApplied => State is { } state && !Changes(state).Any();
+    public bool IsApplied => State is { } state && !PendingChanges(state).Any();
 
     public override Task RunAsync(FollowContext context, CancellationToken cancellationToken) =>
         TaskGroup.RunAsync(groupToken => [base.RunAsync(context, groupToken), ReconcileTunnelsAsync(context.Time, groupToken)], cancellationToken);
@@ -50,42 +50,43 @@ public sealed class MeshFollower(NodeParameters node, IEntityHost host, NodeProj
             object tunnels = joined is null ? projection.State.Tunnels : projection.State.NetworkTunnels;
             if (State is not { } state || ReferenceEquals(_synced.Mesh, state) && ReferenceEquals(_synced.Tunnels, tunnels))
                 continue;
-            var changes = Changes(state).ToList();
+            var changes = PendingChanges(state).ToList();
             _synced = changes.Count == 0 ? (state, tunnels) : default;
             if (changes.Count == 0)
                 continue;
-            await ChangeAsync(changes, cancellationToken);
+            await ApplyChangesAsync(changes, cancellationToken);
             await Task.Delay(PausePerPeer * state.Joined.Count, time, cancellationToken);
         }
     }
 
-    private async Task ChangeAsync(List<Change> changes, CancellationToken cancellationToken)
+    private async Task ApplyChangesAsync(List<TunnelChange> changes, CancellationToken cancellationToken)
     {
         // Thousands of tunnels then cost one OpenFlow bundle and one nft transaction.
         using var deferral = changes.Count > BatchSize ? projection.DeferChanged() : null;
         foreach (var batch in changes.Chunk(BatchSize))
         {
             cancellationToken.ThrowIfCancellationRequested();
-            var answers = batch.Select(change =>
+            var replies = batch.Select(change =>
                 host.AskAsync(Tunnel.Id(change.Peer, joined?.Network), change.Command, new AskContext(CorrelationId.None, AskTimeout, change.Cause))).ToList();
-            foreach (var answer in answers)
-                await answer;
+            foreach (var reply in replies)
+                await reply;
         }
         await projection.WhenAppliedAsync(projection.Journal.LastOrdering, cancellationToken);
     }
 
     /// <summary>The commands that bring the tunnels in line with the mesh.</summary>
-    private IEnumerable<Change> Changes(VtepMesh.State state)
+    private IEnumerable<TunnelChange> PendingChanges(VtepMesh.State state)
     {
         var open = OpenTunnels();
         // Close tunnels first: another peer may have the addresses of one that has left.
         foreach (var departed in open.Keys.Where(peer => !state.Joined.ContainsKey(peer)))
-            yield return new Change(departed, new Tunnel.Command.Close(departed, "it is no longer in the mesh", joined?.Network), CauseOf(departed.Value));
+            yield return new TunnelChange(
+                departed, new Tunnel.Command.Close(departed, "it is no longer in the mesh", joined?.Network), CauseOf(departed.Value));
         foreach (var peer in Peers(state).Where(peer => !IsOpen(open, peer)))
         {
             var opened = new TunnelEvent.TunnelOpened(
                 peer.Node, peer.NodeUid, peer.Vteps, peer.PodCidrs, joined?.Network, RoutedVni: RoutedVni, Addresses: peer.Addresses);
-            yield return new Change(peer.Node, new Tunnel.Command.Open(opened), CauseOf(peer.Node.Value));
+            yield return new TunnelChange(peer.Node, new Tunnel.Command.Open(opened), CauseOf(peer.Node.Value));
         }
     }
 
@@ -118,7 +119,7 @@ public sealed class MeshFollower(NodeParameters node, IEntityHost host, NodeProj
         ImmutableSortedDictionary<NodeName, TunnelEvent.TunnelOpened> tunnels) =>
         tunnels.RemoveRange(tunnels.Where(t => t.Value.Key is not null).Select(t => t.Key));
 
-    private sealed record Change(NodeName Peer, Tunnel.Command Command, Causation? Cause);
+    private sealed record TunnelChange(NodeName Peer, Tunnel.Command Command, Causation? Cause);
 }
 
 /// <summary>A virtual network whose mesh a node follows.</summary>

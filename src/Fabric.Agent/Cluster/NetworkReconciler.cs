@@ -62,7 +62,7 @@ public sealed class NetworkReconciler(
         var handle = new NetworkHandle(() => _handleCounts[network]--);
         var failure = await _locks.RunAsync(network, async () =>
         {
-            if (!IsUsable(network) && await AllocateAsync(network, needsMoreV6: null, correlation, pod, cancellationToken) is { } refused)
+            if (!IsUsable(network) && await AllocateAsync(network, extraIsV6: null, correlation, pod, cancellationToken) is { } refused)
                 return refused;
             handle.Joined = projection.State.Networks[network];
             foreach (var address in addresses.Where(a => !handle.Joined.Blocks.Any(b => b.Contains(a))))
@@ -144,7 +144,7 @@ public sealed class NetworkReconciler(
     /// </summary>
     private async Task<bool> SyncWithClusterAsync(VirtualNetworks.Network network, CancellationToken cancellationToken)
     {
-        var allocation = network.Holdings.GetValueOrDefault(node.NodeUid);
+        var allocation = network.Allocations.GetValueOrDefault(node.NodeUid);
         foreach (var (address, claim) in network.Claims.Where(c => c.Value.Uid == node.NodeUid))
         {
             if (_handleCounts.GetValueOrDefault(network.Name) == 0 && !projection.State.Ports.ContainsKey(claim.Attachment))
@@ -161,7 +161,7 @@ public sealed class NetworkReconciler(
         else if (IsUsed(network.Name) && joined.Vni == network.Vni
             && (allocation is null || !allocation.Blocks.SequenceEqual(joined.Blocks) || joined.IsRouted != network.IsRouted || !IsUsable(network.Name)))
         {
-            LogFailure(await AllocateAsync(network.Name, needsMoreV6: null, CorrelationId.None, null, cancellationToken));
+            LogFailure(await AllocateAsync(network.Name, extraIsV6: null, CorrelationId.None, null, cancellationToken));
         }
         else if (_handleCounts.GetValueOrDefault(network.Name) == 0 && IsUsable(network.Name))
         {
@@ -174,7 +174,7 @@ public sealed class NetworkReconciler(
         || projection.State.Ports.Values.Any(p => p.Request?.Virtual?.Network == network);
 
     private bool IsUsable(NetworkName network) => projection.State.Networks.TryGetValue(network, out var joined)
-        && !projection.State.DoubtfulNetworks.Contains(network)
+        && !projection.State.UnconfirmedNetworks.Contains(network)
         && PoolsOf(joined).SelectMany(pool => blocks.StateOf(pool).Blocks, (_, block) => block.Cidr).Order().SequenceEqual(joined.Blocks.Order());
 
     private bool IsAttachedWith(NetworkName network, AttachmentId attachment, IpAddress address) =>
@@ -183,21 +183,21 @@ public sealed class NetworkReconciler(
 
     /// <returns>Null once the network is usable; otherwise the failure.</returns>
     private async Task<AskResult?> AllocateAsync(
-        NetworkName network, bool? needsMoreV6, CorrelationId correlation, ObjectRef? pod, CancellationToken cancellationToken)
+        NetworkName network, bool? extraIsV6, CorrelationId correlation, ObjectRef? pod, CancellationToken cancellationToken)
     {
         var inUse = projection.State.Networks.GetValueOrDefault(network)?.Blocks ?? [];
-        var answer =
+        var result =
             await CallStoreAsync(
-                (c, t) => c.AllocateBlocksAsync(network, inUse, needsMoreV6, mayBeReleasing: !_noReleaseInFlight.Contains(network), t), cancellationToken);
-        if (answer is not AskResult.Replied { Reply: VirtualNetworks.Reply.NodeBlocksAllocated taken })
-            return answer;
+                (c, t) => c.AllocateBlocksAsync(network, inUse, extraIsV6, mayBeReleasing: !_noReleaseInFlight.Contains(network), t), cancellationToken);
+        if (result is not AskResult.Replied { Reply: VirtualNetworks.Reply.NodeBlocksAllocated granted })
+            return result;
         _noReleaseInFlight.Add(network);
-        var join = new NodeNetworks.Command.Join(network, taken.Vni, taken.Subnets, taken.Blocks,
-            IsConfirmed: projection.State.DoubtfulNetworks.Contains(network), Uplink: UplinkOf?.Invoke(taken.Vni), IsRouted: taken.IsRouted);
+        var join = new NodeNetworks.Command.Join(network, granted.Vni, granted.Subnets, granted.Blocks,
+            IsConfirmed: projection.State.UnconfirmedNetworks.Contains(network), Uplink: UplinkOf?.Invoke(granted.Vni), IsRouted: granted.IsRouted);
         var context = new AskContext(correlation, AskTimeout, _follower?.CauseOf(network.Value), pod);
         if (await host.AskAsync(NodeNetworks.Id(node.Options.NodeName), join, context) is not AskResult.Replied and var refused)
             return refused;
-        foreach (var (pool, command) in PoolCommands(network, taken))
+        foreach (var (pool, command) in PoolCommands(network, granted))
         {
             if (await host.AskAsync(pool, command, context) is not AskResult.Replied and var closed)
                 return closed;
@@ -205,16 +205,16 @@ public sealed class NetworkReconciler(
         await blocks.WhenAppliedAsync();
         if (!IsUsable(network))
             return new AskResult.Unavailable($"network {network} is being joined");
-        log.LogInformation("this node's address blocks in network {Network} are {Blocks}", network, string.Join(", ", taken.Blocks));
+        log.LogInformation("this node's address blocks in network {Network} are {Blocks}", network, string.Join(", ", granted.Blocks));
         return null;
     }
 
     /// <summary>The commands that give the pools exactly these blocks. Each changes nothing if it is repeated.</summary>
-    private IEnumerable<(PersistenceId Pool, AddressPool.Command Command)> PoolCommands(NetworkName network, VirtualNetworks.Reply.NodeBlocksAllocated taken)
+    private IEnumerable<(PersistenceId Pool, AddressPool.Command Command)> PoolCommands(NetworkName network, VirtualNetworks.Reply.NodeBlocksAllocated granted)
     {
-        foreach (var family in taken.Blocks.GroupBy(block => block.IsV6))
+        foreach (var family in granted.Blocks.GroupBy(block => block.IsV6))
         {
-            var (pool, subnet) = (AddressPool.Id(network.Value, family.Key), taken.Subnets.First(s => s.Cidr.IsV6 == family.Key));
+            var (pool, subnet) = (AddressPool.Id(network.Value, family.Key), granted.Subnets.First(s => s.Cidr.IsV6 == family.Key));
             foreach (var lost in blocks.StateOf(pool).ExtraBlocks.Select(block => block.Cidr).Except(family))
                 yield return (pool, new AddressPool.Command.RemoveBlock(lost, "the cluster no longer assigns it to this node", IsLost: true));
             yield return (pool, new AddressPool.Command.Open(family.First(), subnet));
@@ -239,10 +239,10 @@ public sealed class NetworkReconciler(
     private async Task ReleaseAsync(NetworkName network, ImmutableArray<Cidr>? onlyBlocks, string reason, CancellationToken cancellationToken)
     {
         _noReleaseInFlight.Remove(network);
-        var answer = await CallStoreAsync((c, t) => c.ReleaseBlocksAsync(network, onlyBlocks, reason, t), cancellationToken);
-        if (answer is AskResult.Replied)
+        var result = await CallStoreAsync((c, t) => c.ReleaseBlocksAsync(network, onlyBlocks, reason, t), cancellationToken);
+        if (result is AskResult.Replied)
             _noReleaseInFlight.Add(network);
-        LogFailure(answer);
+        LogFailure(result);
     }
 
     private Task<AskResult> CallStoreAsync(Func<ClusterOperations, CancellationToken, Task<AskResult>> ask, CancellationToken cancellationToken) =>
@@ -265,15 +265,15 @@ public sealed class NetworkReconciler(
 
     private async Task<bool> AskAsync(PersistenceId to, ICommand command)
     {
-        var answer = await host.AskAsync(to, command, new AskContext(CorrelationId.None, AskTimeout));
-        LogFailure(answer);
-        return answer is AskResult.Replied;
+        var result = await host.AskAsync(to, command, new AskContext(CorrelationId.None, AskTimeout));
+        LogFailure(result);
+        return result is AskResult.Replied;
     }
 
     /// <summary>Logs a failure once. Each pass retries.</summary>
-    private void LogFailure(AskResult? answer)
+    private void LogFailure(AskResult? result)
     {
-        var failure = StoreRequest.FailureOf(answer);
+        var failure = StoreRequest.FailureOf(result);
         if (failure is not null && failure != _failure)
             log.LogWarning("this node's addresses in a virtual network can't be updated, which is retried: {Reason}", failure);
         _failure = failure;

@@ -16,7 +16,7 @@ public sealed class NetworksFollower(NodeParameters node)
     // tunnel endpoints.
     protected override bool IsRelevant(IEvent e) => e switch
     {
-        VirtualNetworkEvent.BlocksAllocated taken => taken.NodeUid == node.NodeUid,
+        VirtualNetworkEvent.BlocksAllocated allocated => allocated.NodeUid == node.NodeUid,
         VirtualNetworkEvent.BlocksReleased returned => returned.NodeUid == node.NodeUid,
         VirtualNetworkEvent.BlockQuarantineEnded => false,
         VirtualNetworkEvent.AddressClaimed claimed => claimed.NodeUid == node.NodeUid,

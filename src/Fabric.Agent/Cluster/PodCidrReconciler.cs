@@ -39,7 +39,7 @@ public sealed class PodCidrReconciler(
         {
             log.LogInformation("this node has the pod CIDR {Cidrs}", string.Join(", ", cidrs));
             host.Tell(AgentLifecycle.Id(node.Options.NodeName), new AgentLifecycle.Record(new NodeEvent.PodCidrsAdopted(cidrs)), correlation, cause);
-            ReportStranded(cidrs, correlation, cause);
+            ReportStrandedAttachments(cidrs, correlation, cause);
         }
         var context = new AskContext(correlation, AskTimeout, cause);
         foreach (var cidr in cidrs)
@@ -90,9 +90,9 @@ public sealed class PodCidrReconciler(
         {
             // The pool decides: an ADD in progress either holds an address or finds the pool closed.
             if (await host.AskAsync(pool, new AddressPool.Command.Close("drained, and the agent leaves"),
-                    new AskContext(CorrelationId.None, LeaveTimeout)) is not AskResult.Replied and var answer)
+                    new AskContext(CorrelationId.None, LeaveTimeout)) is not AskResult.Replied and var result)
             {
-                log.LogWarning("this node's pod CIDR can't be released: {Reason}", answer);
+                log.LogWarning("this node's pod CIDR can't be released: {Reason}", result);
                 return false;
             }
         }
@@ -117,7 +117,7 @@ public sealed class PodCidrReconciler(
             await AdoptAsync(adopting.Cidrs, adopting.Correlation, adopting.Cause);
     }
 
-    private void ReportStranded(ImmutableArray<Cidr> cidrs, CorrelationId correlation, Causation? cause)
+    private void ReportStrandedAttachments(ImmutableArray<Cidr> cidrs, CorrelationId correlation, Causation? cause)
     {
         if (projection.State.FindStranded(cidrs) is not { IsEmpty: false } stranded)
             return;

@@ -45,7 +45,7 @@ internal static class StateInUse
             events.Add(new VirtualNetworkEvent.NetworkCreated(name, joined.Vni, IsVniChosen: true, joined.Subnets, joined.IsRouted));
             events.AddRange(mesh.Joined.Values
                 .Select(m => new VirtualNetworkEvent.BlocksAllocated(name, m.Node, m.NodeUid, m.PodCidrs.RemoveAll(c => c.PrefixLength == c.Network.Width)))
-                .Where(taken => !taken.Blocks.IsEmpty));
+                .Where(allocated => !allocated.Blocks.IsEmpty));
             events.AddRange(pods.SelectMany(pod => pod.Value.Request!.Virtual!.Claimed.Select(address =>
                 new VirtualNetworkEvent.AddressClaimed(name, address, node.Options.NodeName, node.NodeUid, pod.Key))));
         }

@@ -25,7 +25,7 @@ public static class StoreRequest
     }
 
     /// <summary>Why a request failed; null if it did not.</summary>
-    public static string? FailureOf(AskResult? answer) => answer switch
+    public static string? FailureOf(AskResult? result) => result switch
     {
         AskResult.Rejected rejected => rejected.Reason.Message,
         AskResult.Unavailable unavailable => unavailable.Reason,

@@ -35,7 +35,7 @@ public class StreamFollower<TState>(
     where TState : class
 {
     private readonly Dictionary<string, Causation> _causes = new(StringComparer.Ordinal);
-    private Causation? _newest;
+    private Causation? _lastCause;
     private StreamStateRecorder<TState>? _recorder;
 
     public PersistenceId Id { get; } = id;
@@ -93,7 +93,7 @@ public class StreamFollower<TState>(
                         await context.Copies.CopyAsync(Id, loaded.SequenceNr, loaded.Hlc, rebuilt);
                     // A snapshot does not show which events caused its state, only that the state was reached by then.
                     _causes.Clear();
-                    _newest = new Causation(Id, loaded.SequenceNr);
+                    _lastCause = new Causation(Id, loaded.SequenceNr);
                     if (State is not null)
                         await ApplyStateAsync(loaded.State, context.Connectivity);
                     break;
@@ -133,22 +133,22 @@ public class StreamFollower<TState>(
 
     /// <summary>The last event about a subject; without a subject, the last event that was recorded. Null if there is none.</summary>
     public Causation? CauseOf(string? subject = null) =>
-        subject is not null && _causes.TryGetValue(subject, out var cause) ? cause : _newest;
+        subject is not null && _causes.TryGetValue(subject, out var cause) ? cause : _lastCause;
 
     private void RecordCause(EventEnvelope envelope)
     {
-        _newest = new Causation(Id, envelope.SequenceNr);
+        _lastCause = new Causation(Id, envelope.SequenceNr);
         if (SubjectOf(envelope.Event!) is { } subject)
-            _causes[subject] = _newest;
+            _causes[subject] = _lastCause;
     }
 
-    private async Task ApplyStateAsync(TState state, StoreConnectivity contact)
+    private async Task ApplyStateAsync(TState state, StoreConnectivity connectivity)
     {
         State = state;
         await OnStateAsync(state);
         if (_recorder is not null)
             await _recorder.OnStateAsync(Id, SequenceNr, state);
-        contact.Changes.Raise();
+        connectivity.Changes.Raise();
     }
 }
 

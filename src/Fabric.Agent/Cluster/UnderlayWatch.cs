@@ -24,7 +24,7 @@ internal sealed class UnderlayWatch(NodeOptions options, NodeParameters node, Ti
     /// <summary>A check looks up the route to each peer, so the interval grows with their number.</summary>
     private const int PeersPerInterval = 500;
 
-    private readonly AsyncSignal _woken = new();
+    private readonly AsyncSignal _wake = new();
 
     /// <summary>Why other nodes can't reach this one, or only with small packets, if a restart would not help; otherwise null.</summary>
     public string? Fault { get; private set; }
@@ -39,7 +39,7 @@ internal sealed class UnderlayWatch(NodeOptions options, NodeParameters node, Ti
     public ImmutableArray<IpAddress> NextAddresses { get; private set; } = [];
 
     /// <summary>Called when links, addresses or routes may have changed.</summary>
-    public void Wake() => _woken.Set();
+    public void Wake() => _wake.Set();
 
     /// <summary>Completes once there is a <see cref="RestartReason"/>.</summary>
     /// <param name="peers">Returns the known VTEPs. Called on the caller's loop.</param>
@@ -60,7 +60,7 @@ internal sealed class UnderlayWatch(NodeOptions options, NodeParameters node, Ti
                 RestartReason = change;
                 return;
             }
-            await _woken.WaitAsync(ResyncInterval * Math.Max(1, peerVteps.Length / PeersPerInterval), time, cancellationToken);
+            await _wake.WaitAsync(ResyncInterval * Math.Max(1, peerVteps.Length / PeersPerInterval), time, cancellationToken);
             await Task.Delay(DebounceDelay, time, cancellationToken);
         }
     }

@@ -33,8 +33,8 @@ internal sealed class Attacher(
     {
         var attachment = request.Attachment!.Value;
         var node = settings();
-        if (request.Configuration.VirtualNetwork is null && node.DirectMtuBytes is { } direct)
-            node = node with { MtuBytes = direct };
+        if (request.Configuration.VirtualNetwork is null && node.DirectMtuBytes is { } directMtu)
+            node = node with { MtuBytes = directMtu };
         if (request.Configuration.MtuBytes > node.MtuBytes)
         {
             return (null, CniErrors.InvalidConfiguration("mtu", $"{request.Configuration.MtuBytes}",
@@ -52,10 +52,10 @@ internal sealed class Attacher(
         // Until the attachment is in the journal, nothing else marks the network as in use on this node.
         using var handle = joined;
         // Hosts on a provider network send frames of their LAN's MTU, which a smaller interface would drop without an ICMP error.
-        if (handle?.Joined.Uplink is { } uplink && await kernel.FindMtuAsync(uplink.Interface, cancellationToken) is { } lan)
-            node = node with { MtuBytes = lan };
+        if (handle?.Joined.Uplink is { } uplink && await kernel.FindMtuAsync(uplink.Interface, cancellationToken) is { } lanMtu)
+            node = node with { MtuBytes = lanMtu };
         var desired = BuildAttachment(request, sandbox, node, handle);
-        if ((MissingFamilyError(desired, request) ?? CniOutcomes.MtuFault(desired, request)) is { } invalid)
+        if ((MissingFamilyError(desired, request) ?? CniOutcomes.ValidateMtu(desired, request)) is { } invalid)
             return (null, invalid);
         var (grant, denied) = addresses is null ? default : await addresses.GrantAsync(request, desired, cancellationToken);
         if (grant is not null)
@@ -78,7 +78,7 @@ internal sealed class Attacher(
             var (leased, refusal) = await delegated.LeaseAsync(desired, request, ipam!, addLock!, cancellationToken);
             if (leased is null)
                 return (null, refusal);
-            if (CniOutcomes.MtuFault(leased, request) is { } mtuError)
+            if (CniOutcomes.ValidateMtu(leased, request) is { } mtuError)
             {
                 await ipam!.UndoAsync(cancellationToken);
                 return (null, mtuError);
@@ -89,8 +89,8 @@ internal sealed class Attacher(
         {
             await delegated.DetachOrphanedOwnersAsync(desired.RequestedAddresses, desired, request);
         }
-        var answer = await host.AskPortAsync(request, new Port.Command.Attach(desired));
-        if (answer is AskResult.Replied { Reply: Port.Reply.Attached attached })
+        var result = await host.AskPortAsync(request, new Port.Command.Attach(desired));
+        if (result is AskResult.Replied { Reply: Port.Reply.Attached attached })
         {
             // This is a repeated ADD. Success promises that traffic passes, so repair the link first.
             if (existing.Stage == PortStage.Ready && await check.RepairAsync(attached.State, cancellationToken) is { } failure)
@@ -102,7 +102,7 @@ internal sealed class Attacher(
         // The lease is undone, since the runtime may never call DEL for an ADD that failed.
         if (needsLease)
             await ipam!.UndoAsync(cancellationToken);
-        return (null, CniOutcomes.ErrorOf(answer, request, desired.RequestedAddresses, existing, sandbox));
+        return (null, CniOutcomes.ErrorOf(result, request, desired.RequestedAddresses, existing, sandbox));
     }
 
     /// <summary>Refuses an annotated address of a family that the pod's network does not have. Otherwise it would be ignored silently.</summary>
@@ -143,7 +143,7 @@ internal sealed class Attacher(
             Attempt: 0,
             node.BootId,
             handle is null ? null : new VirtualAttachment(handle.Joined.Network, handle.Claimed),
-            MadeWith: request.PrimaryInterface,
+            OwnerInterface: request.PrimaryInterface,
             RuntimeConfig: configuration.Runtime.IsEmpty ? null : configuration.Runtime);
     }
 

@@ -12,7 +12,7 @@ namespace Fabric.Agent.CniServer;
 public static class CniOutcomes
 {
     /// <summary>Rejects an MTU that is too small for the pod's addresses.</summary>
-    public static CniError? MtuFault(PortEvent.AttachmentRequested desired, CniRequest request) =>
+    public static CniError? ValidateMtu(PortEvent.AttachmentRequested desired, CniRequest request) =>
         desired.MtuBytes < PodLinkRequest.MinIpv6MtuBytes
             && (desired.Pools.Any(p => Port.IsPoolOf(p, IpAddress.V6(0))) || desired.DelegatedAddresses.Any(a => a.Address.IsV6))
         ? CniErrors.InvalidConfiguration("mtu", $"{desired.MtuBytes}",
@@ -45,21 +45,21 @@ public static class CniOutcomes
     }
 
     /// <summary>The routes that were set for an attachment.</summary>
-    public static IEnumerable<PodRoute> RoutesOf(PortState port) => AttachmentSteps.LinkRequestFor(port).Routes.Except(port.Ready?.RoutesLeftOut ?? []);
+    public static IEnumerable<PodRoute> RoutesOf(PortState port) => AttachmentSteps.LinkRequestFor(port).Routes.Except(port.Ready?.SkippedRoutes ?? []);
 
     private static IpAddress? GatewayOf(PodLinkRequest link, AddressPrefix address) =>
         link.Routes.FirstOrDefault(r => r.Destination.PrefixLength == 0 && r.Destination.IsV6 == address.Address.IsV6)?.Gateway;
 
     public static CniError ErrorOf(
-        AskResult answer, CniRequest request, ImmutableArray<IpAddress> addresses, PortState existing, Sandbox sandbox)
+        AskResult result, CniRequest request, ImmutableArray<IpAddress> addresses, PortState existing, Sandbox sandbox)
     {
         var attachment = request.Attachment!.Value;
         var network = request.Configuration.VirtualNetwork ?? request.Configuration.Network;
         var correlation = request.Correlation;
-        if (answer is AskResult.Unavailable unavailable)
+        if (result is AskResult.Unavailable unavailable)
             return CniErrors.TryAgainLater($"{attachment} could not be attached: {unavailable.Reason}", correlation);
-        if (answer is not AskResult.Rejected { Reason: var reason })
-            return CniErrors.Unclassified($"unexpected answer {answer}", correlation);
+        if (result is not AskResult.Rejected { Reason: var reason })
+            return CniErrors.Unclassified($"unexpected answer {result}", correlation);
         return reason.Code switch
         {
             RejectionCode.AttachmentConflict => CniErrors.AttachedDifferently(attachment, reason.Message, correlation),

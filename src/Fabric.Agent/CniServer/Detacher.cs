@@ -8,7 +8,7 @@ using Fabric.Messages;
 namespace Fabric.Agent.CniServer;
 
 /// <summary>Detaches an attachment of any plugin, also while Open vSwitch or the journal is unavailable. Lives on the event loop.</summary>
-public sealed class Detacher(IEntityHost host, Reconciler reconciler, UnjournalledDetacher withoutJournal, PendingAdds pending)
+public sealed class Detacher(IEntityHost host, Reconciler reconciler, UnjournalledDetacher unjournalled, PendingAdds pending)
 {
     private const string OvsUnavailable = "Open vSwitch does not answer; the detachment continues when it answers again";
 
@@ -17,17 +17,17 @@ public sealed class Detacher(IEntityHost host, Reconciler reconciler, Unjournall
     {
         var attachment = request.Attachment!.Value;
         pending.MarkDetached(attachment);
-        var answer = await DetachAsync(request, "CNI DEL");
-        var isRemoved = answer is AskResult.Unavailable && await TryWithoutJournalAsync(request, attachment, cancellationToken);
-        if (isRemoved && !withoutJournal.IsNeeded)
+        var result = await DetachAsync(request, "CNI DEL");
+        var isRemoved = result is AskResult.Unavailable && await TryWithoutJournalAsync(request, attachment, cancellationToken);
+        if (isRemoved && !unjournalled.IsJournalUnwritable)
         {
             // The journal can be written again, so answer only once this detachment is journalled.
-            answer = await DetachAsync(request, "CNI DEL");
+            result = await DetachAsync(request, "CNI DEL");
             isRemoved = false;
         }
-        if (answer is AskResult.Unavailable unavailable && !isRemoved)
+        if (result is AskResult.Unavailable unavailable && !isRemoved)
             return CniErrors.TryAgainLater($"{attachment} is not detached yet: {unavailable.Reason}", request.Correlation);
-        return answer is AskResult.Rejected rejected ? CniErrors.Unclassified(rejected.Reason.ToString(), request.Correlation) : null;
+        return result is AskResult.Rejected rejected ? CniErrors.Unclassified(rejected.Reason.ToString(), request.Correlation) : null;
     }
 
     /// <summary>
@@ -53,11 +53,11 @@ public sealed class Detacher(IEntityHost host, Reconciler reconciler, Unjournall
 
     private async Task<bool> TryWithoutJournalAsync(CniRequest request, AttachmentId attachment, CancellationToken cancellationToken)
     {
-        if (!withoutJournal.IsNeeded)
+        if (!unjournalled.IsJournalUnwritable)
             return false;
         try
         {
-            await withoutJournal.RemoveAsync(attachment, request.Correlation, cancellationToken);
+            await unjournalled.RemoveAsync(attachment, request.Correlation, cancellationToken);
             return true;
         }
         catch (Exception e) when (e is KernelException or SwitchException

@@ -74,7 +74,7 @@ internal sealed class FabricPlugin(
         // The annotations can't be read. A repeated ADD with the same configuration then keeps those of the first ADD.
         if (configuration.Annotations == AppliedAnnotations.Unread
             && projection.State.Ports.GetValueOrDefault(request.Attachment!.Value)?.Request is { } before
-            && ConfigurationDigest.IsWithAnnotations(before.ConfigurationDigest, configuration.Digest))
+            && ConfigurationDigest.ExtendsWithAnnotations(before.ConfigurationDigest, configuration.Digest))
             configuration = configuration with { Digest = before.ConfigurationDigest, Annotations = AppliedAnnotations.None };
         return (request with { Configuration = configuration }, null);
     }

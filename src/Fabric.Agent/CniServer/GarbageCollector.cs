@@ -18,12 +18,12 @@ internal sealed class GarbageCollector(NodeProjection projection, Detacher detac
                 && p.Value.Stage is not (PortStage.Requested or PortStage.Plumbing) && !interfaces.IsAdding(PodInterfaces.PrimaryOf(p.Value.Request)))
             .Select(p => p.Key)
             .ToArray();
-        var asks = stale.Select(a => (Attachment: a, Result: detacher.DetachAsync(request with { Attachment = a }, "CNI GC"))).ToArray();
+        var detachments = stale.Select(a => (Attachment: a, Result: detacher.DetachAsync(request with { Attachment = a }, "CNI GC"))).ToArray();
         var failures = new List<string>();
-        foreach (var (attachment, answer) in asks)
+        foreach (var (attachment, result) in detachments)
         {
-            if (await answer is not AskResult.Replied)
-                failures.Add($"{attachment}: {await answer}");
+            if (await result is not AskResult.Replied)
+                failures.Add($"{attachment}: {await result}");
         }
         foreach (var plugin in plugins)
             await plugin.OnGarbageCollectedAsync(stale);

@@ -13,7 +13,7 @@ namespace Fabric.Agent.CniServer;
 /// </summary>
 /// <remarks>Lives on the event loop.</remarks>
 internal sealed class PodInterfaces(
-    IEnumerable<IInterfacePlugin> plugins, NodeProjection projection, Sandboxes sandboxes, Detacher detacher, UnjournalledDetacher withoutJournal,
+    IEnumerable<IInterfacePlugin> plugins, NodeProjection projection, Sandboxes sandboxes, Detacher detacher, UnjournalledDetacher unjournalled,
     Func<CniSettings> settings)
 {
     private readonly PendingAdds _addsInProgress = new();
@@ -28,9 +28,9 @@ internal sealed class PodInterfaces(
         CniRequest request, Sandbox sandbox, IpamInvoker? ipam, CancellationToken cancellationToken)
     {
         var attachment = request.Attachment!.Value;
-        if (request is not { Annotations.Interfaces: { } texts, Args.Pod: { } pod } || !CreatesSecondaries(request))
+        if (request is not { Annotations.Interfaces: { } annotations, Args.Pod: { } pod } || !CreatesSecondaries(request))
             return await AddOneAsync(request, sandbox, ipam, cancellationToken);
-        var (requested, invalid) = SecondaryInterfaceReader.Read(texts, pod, attachment.IfName, request.Correlation);
+        var (requested, invalid) = SecondaryInterfaceReader.Read(annotations, pod, attachment.IfName, request.Correlation);
         if (requested is null)
             return (null, invalid);
         using var addLock = await _addsInProgress.LockAsync(attachment, cancellationToken);
@@ -84,10 +84,10 @@ internal sealed class PodInterfaces(
     {
         var attachment = request.Attachment!.Value;
         _addsInProgress.MarkDetached(attachment);
-        var others = SecondariesOf(attachment).Select(DelSecondaryAsync).ToArray();
+        var secondaryDeletions = SecondariesOf(attachment).Select(DelSecondaryAsync).ToArray();
         var error = await PluginOf(request).DelAsync(request, sandbox, ipam, cancellationToken);
-        foreach (var other in others)
-            error = await other is { } failure ? error ?? failure : error;
+        foreach (var deletion in secondaryDeletions)
+            error = await deletion is { } failure ? error ?? failure : error;
         return error;
 
         async Task<CniError?> DelSecondaryAsync(AttachmentId secondary)
@@ -100,14 +100,14 @@ internal sealed class PodInterfaces(
 
     /// <summary>The attachment that the runtime knows. For a secondary interface, that is the one whose ADD created it.</summary>
     public static AttachmentId PrimaryOf(PortEvent.AttachmentRequested request) =>
-        request.Attachment with { IfName = request.MadeWith ?? request.Attachment.IfName };
+        request.Attachment with { IfName = request.OwnerInterface ?? request.Attachment.IfName };
 
     private async Task<(CniResult? Result, CniError? Error)> AddOneAsync(
         CniRequest request, Sandbox sandbox, IpamInvoker? ipam, CancellationToken cancellationToken)
     {
         var attachment = request.Attachment!.Value;
         // The journal still says that the attachment is ready, and will soon say that it is detached. A success now would not last.
-        if (withoutJournal.IsPending(attachment))
+        if (unjournalled.IsPending(attachment))
         {
             return (null, CniErrors.TryAgainLater(
                 $"{attachment} was detached while the journal could not be written, and the detachment is not in the journal yet", request.Correlation));
@@ -117,7 +117,7 @@ internal sealed class PodInterfaces(
 
     private ImmutableArray<AttachmentId> SecondariesOf(AttachmentId primary) =>
     [
-        .. projection.State.Ports.Where(p => p.Key.Container == primary.Container && p.Value.Request!.MadeWith == primary.IfName).Select(p => p.Key),
+        .. projection.State.Ports.Where(p => p.Key.Container == primary.Container && p.Value.Request!.OwnerInterface == primary.IfName).Select(p => p.Key),
     ];
 
     /// <summary>Whether this ADD creates the secondary interfaces: it is for the primary interface, or another plugin provides that interface.</summary>
@@ -137,8 +137,8 @@ internal sealed class PodInterfaces(
             configuration = configuration with { Mac = mac, Ips = ips, Digest = primary.Digest(configuration.Digest) };
         }
         // Even if the default route uses another interface, the cluster is still reached through the primary interface.
-        var others = requested.Secondaries.SelectMany(o => o.DefaultRoutes).Select(r => r.Destination.IsV6).ToHashSet();
-        var cluster = settings().ClusterDestinations.Where(c => others.Contains(c.IsV6)).Select(c => new RequestedRoute(c, null));
+        var defaultRouteFamilies = requested.Secondaries.SelectMany(o => o.DefaultRoutes).Select(r => r.Destination.IsV6).ToHashSet();
+        var cluster = settings().ClusterDestinations.Where(c => defaultRouteFamilies.Contains(c.IsV6)).Select(c => new RequestedRoute(c, null));
         return request with { Configuration = configuration, Routes = [.. requested.PrimaryRoutes, .. cluster] };
     }
 

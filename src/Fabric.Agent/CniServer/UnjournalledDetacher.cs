@@ -27,7 +27,7 @@ public sealed class UnjournalledDetacher(
     private readonly AsyncSignal _isWritable = new();
 
     /// <summary>Whether the journal is currently known to be unwritable.</summary>
-    public bool IsNeeded => journal.Fault is not null;
+    public bool IsJournalUnwritable => journal.Fault is not null;
 
     /// <summary>Whether the attachment was detached but that is not journalled yet.</summary>
     public bool IsPending(AttachmentId attachment) => _pending.ContainsKey(attachment);
@@ -65,10 +65,10 @@ public sealed class UnjournalledDetacher(
     {
         foreach (var (attachment, correlation) in _pending.ToArray())
         {
-            var answer = await host.AskAsync(Port.Id(attachment),
+            var result = await host.AskAsync(Port.Id(attachment),
                 new Port.Command.Detach(attachment, "CNI DEL, carried out while the journal could not be written"),
                 new AskContext(correlation, AskTimeout));
-            if (answer is not AskResult.Replied)
+            if (result is not AskResult.Replied)
                 return;
             _pending.Remove(attachment);
             reconciler.OnDetachJournalled(attachment);

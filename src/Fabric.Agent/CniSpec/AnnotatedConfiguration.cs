@@ -19,12 +19,12 @@ internal static class AnnotatedConfiguration
             return (configuration with { Annotations = AppliedAnnotations.Unread }, null);
         if (annotations.IsEmpty)
             return (configuration, null);
-        var (mac, ips, network, use) = (configuration.Mac, configuration.Ips, configuration.VirtualNetwork, AppliedAnnotations.None);
+        var (mac, ips, network, applied) = (configuration.Mac, configuration.Ips, configuration.VirtualNetwork, AppliedAnnotations.None);
         if (annotations.Mac is { } macText && mac is null)
         {
             if (!MacRule.TryParse(macText, out var parsed))
                 return Invalid(PodAnnotations.MacKey, macText, MacRule.Text);
-            (mac, use) = (parsed, use | AppliedAnnotations.Mac);
+            (mac, applied) = (parsed, applied | AppliedAnnotations.Mac);
         }
         if (annotations.Addresses is { } addressesText && ips.IsEmpty)
         {
@@ -33,7 +33,7 @@ internal static class AnnotatedConfiguration
             ips = Addresses(addressesText);
             if (ips.IsEmpty)
                 return Invalid(PodAnnotations.AddressesKey, addressesText, "an IP address, or one of each family with a comma between them");
-            use |= AppliedAnnotations.Addresses;
+            applied |= AppliedAnnotations.Addresses;
         }
         if (annotations.Network is { } networkText && !configuration.HasNetworkKey)
         {
@@ -46,18 +46,18 @@ internal static class AnnotatedConfiguration
                     return Invalid(PodAnnotations.NetworkKey, networkText,
                         $"absent: IPAM plugin {ipam.Type} assigns the addresses, and a virtual network does so itself");
                 }
-                (network, use) = (name, use | AppliedAnnotations.Network);
+                (network, applied) = (name, applied | AppliedAnnotations.Network);
             }
         }
-        return use == AppliedAnnotations.None
+        return applied == AppliedAnnotations.None
             ? (configuration, null)
             : (configuration with
             {
                 Mac = mac,
                 Ips = ips,
                 VirtualNetwork = network,
-                Annotations = use,
-                Digest = ConfigurationDigest.WithAnnotations(configuration.Digest, use, mac, ips, network),
+                Annotations = applied,
+                Digest = ConfigurationDigest.WithAnnotations(configuration.Digest, applied, mac, ips, network),
             }, null);
 
         (CniConfiguration?, CniError?) Invalid(string key, string value, string rule) =>

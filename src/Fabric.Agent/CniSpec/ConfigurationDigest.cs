@@ -21,7 +21,7 @@ public static class ConfigurationDigest
 {
     private static readonly ImmutableHashSet<string> IgnoredKeys = ImmutableHashSet.Create(
         StringComparer.Ordinal, "prevResult", "cniVersion", "cniVersions", "agentSocket", "capabilities", "args", "runtimeConfig",
-        "disableCheck", "disableGC", "loadOnlyInlinedPlugins", CniProtocol.FlatFileKey, CniProtocol.FlatFilePathKey, CniProtocol.DeviceInfoKey,
+        "disableCheck", "disableGC", "loadOnlyInlinedPlugins", CniProtocol.OvsCniDefaultsKey, CniProtocol.OvsCniDefaultsPathKey, CniProtocol.DeviceInfoKey,
         CniProtocol.ShapesIngressKey);
 
     internal static string Of(JsonElement configuration, MacAddress? mac, ImmutableArray<IpAddress> ips)
@@ -50,17 +50,17 @@ public static class ConfigurationDigest
 
     /// <summary>The digest of a configuration that annotations have extended.</summary>
     internal static string WithAnnotations(
-        string digest, AppliedAnnotations use, MacAddress? mac, ImmutableArray<IpAddress> ips, NetworkName? network)
+        string digest, AppliedAnnotations applied, MacAddress? mac, ImmutableArray<IpAddress> ips, NetworkName? network)
     {
-        if (use.HasFlag(AppliedAnnotations.Addresses))
+        if (applied.HasFlag(AppliedAnnotations.Addresses))
             digest += $";addresses={string.Join(",", ips.Order())}";
-        if (use.HasFlag(AppliedAnnotations.Mac))
+        if (applied.HasFlag(AppliedAnnotations.Mac))
             digest += $";mac={mac}";
-        return use.HasFlag(AppliedAnnotations.Network) ? digest + $";network={network}" : digest;
+        return applied.HasFlag(AppliedAnnotations.Network) ? digest + $";network={network}" : digest;
     }
 
     /// <summary>Whether a digest is that of this configuration completed by annotations.</summary>
-    internal static bool IsWithAnnotations(string digest, string plain) =>
+    internal static bool ExtendsWithAnnotations(string digest, string plain) =>
         digest.Length > plain.Length && digest[plain.Length] == ';' && digest.StartsWith(plain, StringComparison.Ordinal);
 
     private static bool IsIgnored(string name) => IgnoredKeys.Contains(name) || name.StartsWith("cni.dev/", StringComparison.Ordinal);

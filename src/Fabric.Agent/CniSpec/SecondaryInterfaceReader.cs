@@ -56,7 +56,7 @@ internal sealed class SecondaryInterfaceReader(InterfaceAnnotations annotations,
                 throw Invalid($"{location}.interface", Member(json, "interface")!.Value, $"another name: the container runtime attaches {primaryName} itself");
             if (requestedName is { } duplicate && secondaries.Any(o => o.Name == duplicate))
                 throw Invalid($"{location}.interface", Member(json, "interface")!.Value, "a name that no other interface of the pod has");
-            var name = requestedName ?? NextFree(taken);
+            var name = requestedName ?? NextFreeName(taken);
             var secondary = Interface(json, location, name, network, !hasDefaultGateway);
             hasDefaultGateway |= secondary.IsDefaultGateway;
             secondaries.Add(secondary);
@@ -97,10 +97,12 @@ internal sealed class SecondaryInterfaceReader(InterfaceAnnotations annotations,
         MacAddress? mac = null;
         if (Text(json, location, "ipAddress", "ip_address") is { } ip)
             address = CniArgs.TryParseAddress(ip.Text, out var parsed) ? parsed : throw ip.Invalid("an IP address, with or without a prefix length");
-        if (Text(json, location, "macAddress", "mac_address") is { } hardware)
-            mac = MacRule.TryParse(hardware.Text, out var parsed) ? parsed : throw hardware.Invalid(MacRule.Text);
-        if (Text(json, location, "gwIPaddress", "gateway_ip") is { } router)
-            gateway = CniArgs.TryParseAddress(router.Text, out var parsed) ? parsed : throw router.Invalid("an IP address of the interface's network");
+        if (Text(json, location, "macAddress", "mac_address") is { } macField)
+            mac = MacRule.TryParse(macField.Text, out var parsed) ? parsed : throw macField.Invalid(MacRule.Text);
+        if (Text(json, location, "gwIPaddress", "gateway_ip") is { } gatewayField)
+            gateway = CniArgs.TryParseAddress(gatewayField.Text, out var parsed)
+                ? parsed
+                : throw gatewayField.Invalid("an IP address of the interface's network");
         return new SecondaryInterface(location, name, network, address, mac, gateway, IsDefaultGateway(json, location) && mayBeDefault, []);
     }
 
@@ -132,7 +134,7 @@ internal sealed class SecondaryInterfaceReader(InterfaceAnnotations annotations,
         : InterfaceName.TryParse(name.Text, null, out var parsed) ? parsed
         : throw name.Invalid($"an interface's name: {InterfaceName.Validate(name.Text)}");
 
-    private static InterfaceName NextFree(HashSet<InterfaceName> taken)
+    private static InterfaceName NextFreeName(HashSet<InterfaceName> taken)
     {
         for (var i = 0; ; i++)
         {

@@ -109,7 +109,7 @@ public sealed class AdminServer(IEnumerable<IAdminRoutes> sources, NodeReader re
             var members = (await reader.ReadAsync(request.Aborted)).Cluster?.Members ?? [];
             var underlay = members.FirstOrDefault(m => m.Node.Value == node && !m.IsFormer)?.UnderlayAddresses.FirstOrDefault();
             response.ContentType = request.Query.ContainsKey("watch") ? AdminRoute.JsonLines : route.ContentType;
-            await remoting.QueryAsync(new NodeName(node), underlay?.ToNet(), route.Path + request.Context.Request.QueryString,
+            await remoting.QueryAsync(new NodeName(node), underlay?.ToIPAddress(), route.Path + request.Context.Request.QueryString,
                 status => response.StatusCode = status, response.Body, request.Aborted);
         }
         catch (IOException e) when (!response.HasStarted)

@@ -61,7 +61,7 @@ public sealed record AgentStatus(
     public int MailboxDepth => Actors.Select(a => a.MailboxDepth).DefaultIfEmpty().Max();
 
     /// <summary>The actors that accept no commands.</summary>
-    public IEnumerable<EntityStatus> ActorsStopped => Actors.Where(a => a.StoppedBecause is not null);
+    public IEnumerable<EntityStatus> ActorsStopped => Actors.Where(a => a.StopReason is not null);
 
     /// <summary>The data that is also available for past moments. Responses about both the present and the past are built from it.</summary>
     public TimestampedState CurrentState => new(At, Identity.Node, State);

@@ -62,7 +62,7 @@ public sealed class NodeMetrics(string version)
         CniSeconds.Observe(duration.TotalSeconds);
     }
 
-    public void AppendUnknown() => AppendsUnknown.Inc();
+    public void AppendOutcomeUnknown() => AppendsUnknown.Inc();
 
     public void ActorRestarted() => ActorRestarts.Inc();
 

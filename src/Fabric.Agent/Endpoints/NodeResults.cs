@@ -37,7 +37,7 @@ public static class NodeResults
             status.ActorsAlive,
             Cluster(status.Cluster),
             status.ActorRestarts,
-            [.. status.ActorsStopped.Select(a => a.StoppedBecause!)],
+            [.. status.ActorsStopped.Select(a => a.StopReason!)],
             status.Remoting is { } remoting
                 ? new RemotingInfo($"{remoting.Address}", remoting.IsUp, remoting.MemberSlot, remoting.Members.Length, remoting.Unreachable)
                 : null,
@@ -48,8 +48,8 @@ public static class NodeResults
 
     public static ActorsResult Actors(AgentStatus status) => new(status.At, status.Identity.Node,
     [
-        .. status.Actors.Select(a => new ActorEntry(a.Path, a.StoppedBecause is not null ? "stopped" : a.IsAlive ? "alive" : "starting",
-            a.Id, a.SequenceNr, a.MailboxDepth, a.Restarts, a.LastFailure is { } f ? new ActorFailure(f.At, f.Reason) : null, a.StoppedBecause)),
+        .. status.Actors.Select(a => new ActorEntry(a.Path, a.StopReason is not null ? "stopped" : a.IsAlive ? "alive" : "starting",
+            a.Id, a.SequenceNr, a.MailboxDepth, a.Restarts, a.LastFailure is { } f ? new ActorFailure(f.At, f.Reason) : null, a.StopReason)),
     ]);
 
     public static MembersResult Members(AgentStatus status) => new(status.At, status.Identity.Node, Cluster(status.Cluster),
@@ -63,7 +63,7 @@ public static class NodeResults
         .. (status.Cluster?.Networks ?? []).Select(n => new NetworkEntry(n.Name, n.Vni,
             [
                 .. n.Subnets.Select(s => new SubnetEntry(s.Cidr, s.Gateway, s.Excluded, s.BlockPrefixLength,
-                    n.Holdings.Values.Sum(h => h.Blocks.Count(b => s.Cidr.Contains(b))),
+                    n.Allocations.Values.Sum(h => h.Blocks.Count(b => s.Cidr.Contains(b))),
                     n.Quarantined.Keys.Count(b => b.PrefixLength == s.BlockPrefixLength && s.Cidr.Contains(b)),
                     n.Claims.Keys.Count(a => s.Cidr.Contains(a)),
                     (long)UInt128.Min(long.MaxValue, s.BlockCount()))),

@@ -17,7 +17,7 @@ public sealed class RemoteRequestHandler(Func<HttpContext, Task> handleLocally, 
             : null;
 
     /// <summary>Answers another agent. Mutating requests are refused: they are available only on the node's own admin socket.</summary>
-    public async Task HandleAsync(string request, Action<int> setStatus, Stream answerTo, CancellationToken cancellationToken)
+    public async Task HandleAsync(string request, Action<int> setStatus, Stream response, CancellationToken cancellationToken)
     {
         var path = PathOf(request);
         if (findRoute(path) is null)
@@ -31,7 +31,7 @@ public sealed class RemoteRequestHandler(Func<HttpContext, Task> handleLocally, 
         context.Request.Method = HttpMethods.Get;
         context.Request.Path = path;
         context.Request.QueryString = new QueryString(request[path.Length..]);
-        await using var body = new FirstWriteCallbackStream(answerTo, () => setStatus(context.Response.StatusCode));
+        await using var body = new FirstWriteCallbackStream(response, () => setStatus(context.Response.StatusCode));
         context.Response.Body = body;
         await handleLocally(context);
         await context.Response.BodyWriter.FlushAsync(cancellationToken);

@@ -23,17 +23,17 @@ public sealed class StateRoutes(NodeReader reader, INodeJournal journal) : IAdmi
 
     private async Task StatusAsync(AdminRequest request)
     {
-        JournalRangeInfo answer;
+        JournalRangeInfo journalRange;
         try
         {
-            answer = JournalResults.Of(reader.JournalPath, await journal.ReadExtentAsync(request.Aborted));
+            journalRange = JournalResults.Of(reader.JournalPath, await journal.ReadExtentAsync(request.Aborted));
         }
         catch (JournalException e)
         {
             // The status is requested when something is wrong, so it must not depend on a readable journal.
-            answer = JournalResults.Of(reader.JournalPath, e);
+            journalRange = JournalResults.Of(reader.JournalPath, e);
         }
-        await request.WriteAsync(NodeResults.Status(await reader.ReadAsync(request.Aborted), answer), AdminJson.Default.StatusResult);
+        await request.WriteAsync(NodeResults.Status(await reader.ReadAsync(request.Aborted), journalRange), AdminJson.Default.StatusResult);
     }
 
     /// <summary>With <c>watch=true</c>, writes a line now and one after each change, until the client disconnects. A burst of changes gives one line.</summary>
@@ -68,10 +68,10 @@ public sealed class StateRoutes(NodeReader reader, INodeJournal journal) : IAdmi
     private async Task PortsAsync(AdminRequest request)
     {
         var status = await reader.ReadAsync(request.Aborted);
-        var answer = PortResults.Ports(status.CurrentState, await _times.ReadPortTimesAsync(status.State, request.Aborted));
+        var result = PortResults.Ports(status.CurrentState, await _times.ReadPortTimesAsync(status.State, request.Aborted));
         if (request["of"] is { } name)
-            answer = answer with { Ports = [.. answer.Ports.Where(p => p.MatchesName(name))] };
-        await request.WriteAsync(answer, AdminJson.Default.PortsResult);
+            result = result with { Ports = [.. result.Ports.Where(p => p.MatchesName(name))] };
+        await request.WriteAsync(result, AdminJson.Default.PortsResult);
     }
 
     private async Task IpsAsync(AdminRequest request)
@@ -84,7 +84,7 @@ public sealed class StateRoutes(NodeReader reader, INodeJournal journal) : IAdmi
     private async Task FlowsAsync(AdminRequest request)
     {
         var status = await reader.ReadAsync(request.Aborted);
-        var answer = await FlowResults.BuildAsync(status.CurrentState, status.ProgrammedFlows.Select(f => f.Text.Text), journal, request.Aborted);
-        await request.WriteAsync(answer, AdminJson.Default.FlowsResult);
+        var result = await FlowResults.BuildAsync(status.CurrentState, status.ProgrammedFlows.Select(f => f.Text.Text), journal, request.Aborted);
+        await request.WriteAsync(result, AdminJson.Default.FlowsResult);
     }
 }

@@ -55,8 +55,8 @@ public sealed class InterfaceStatusWriter(IKubernetesApi api, IKnownPods pods, F
     private IEnumerable<(PodSummary Pod, JsonObject Annotations)> PendingPatches()
     {
         var ports = state().Ports;
-        foreach (var secondaries in ports.Values.Where(p => p is { Stage: PortStage.Ready, Request.MadeWith: not null })
-                     .GroupBy(p => p.Request!.Attachment with { IfName = p.Request.MadeWith!.Value }))
+        foreach (var secondaries in ports.Values.Where(p => p is { Stage: PortStage.Ready, Request.OwnerInterface: not null })
+                     .GroupBy(p => p.Request!.Attachment with { IfName = p.Request.OwnerInterface!.Value }))
         {
             if (ports.GetValueOrDefault(secondaries.Key) is { Stage: PortStage.Ready, Request.Pod: { } pod } primary
                 && pods.Find(pod.Namespace, pod.Name) is { Annotations.Interfaces: { } requested } summary && summary.IsFor(pod)
@@ -87,7 +87,7 @@ public sealed class InterfaceStatusWriter(IKubernetesApi api, IKnownPods pods, F
 
     private static JsonObject Entry(PortState port, string name, bool isSecondary)
     {
-        var route = port.Request!.Routes.FirstOrDefault(r => r.Destination.PrefixLength == 0 && port.Ready!.RoutesLeftOut?.Contains(r) != true);
+        var route = port.Request!.Routes.FirstOrDefault(r => r.Destination.PrefixLength == 0 && port.Ready!.SkippedRoutes?.Contains(r) != true);
         var entry = new JsonObject
         {
             ["ip_address"] = port.Addresses.Select(a => a.ToString()).FirstOrDefault() ?? "",

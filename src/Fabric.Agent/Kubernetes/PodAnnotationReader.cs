@@ -21,7 +21,7 @@ public sealed class PodAnnotationReader(
     /// <summary>How many fetched pods are remembered, and how many that were attached without their annotations.</summary>
     private const int MaxCachedPods = 256;
 
-    private readonly OrderedDictionary<(string, string), (PodRef Pod, CniConfiguration Configuration)> _unread = [];
+    private readonly OrderedDictionary<(string, string), (PodRef Pod, CniConfiguration Configuration)> _podsWithUnreadAnnotations = [];
     private readonly OrderedDictionary<PodRef, PodSummary> _fetched = [];
     private string? _fault;
 
@@ -55,10 +55,10 @@ public sealed class PodAnnotationReader(
     /// <summary>Called when a pod was attached without its annotations, because they could not be read.</summary>
     public void OnAttachedWithoutAnnotations(PodRef pod, CniConfiguration configuration)
     {
-        _unread.Remove((pod.Namespace, pod.Name));
-        if (_unread.Count == MaxCachedPods)
-            _unread.RemoveAt(0);
-        _unread.Add((pod.Namespace, pod.Name), (pod, configuration));
+        _podsWithUnreadAnnotations.Remove((pod.Namespace, pod.Name));
+        if (_podsWithUnreadAnnotations.Count == MaxCachedPods)
+            _podsWithUnreadAnnotations.RemoveAt(0);
+        _podsWithUnreadAnnotations.Add((pod.Namespace, pod.Name), (pod, configuration));
         // The watch may have reported the pod while it was being attached.
         if (pods.Find(pod.Namespace, pod.Name) is { } cached)
             OnPodChanged(cached);
@@ -110,9 +110,9 @@ public sealed class PodAnnotationReader(
     private void OnPodChanged(PodSummary changed)
     {
         var key = (changed.Namespace, changed.Name);
-        if (_unread.Count == 0 || !_unread.TryGetValue(key, out var attached))
+        if (_podsWithUnreadAnnotations.Count == 0 || !_podsWithUnreadAnnotations.TryGetValue(key, out var attached))
             return;
-        _unread.Remove(key);
+        _podsWithUnreadAnnotations.Remove(key);
         if (!changed.IsFor(attached.Pod))
             return;
         // Start from the plain configuration, to see what the annotations would have added to it.

@@ -13,7 +13,7 @@ public sealed class PodMtuReconciler(IKernel kernel, LinkReconciler links, NodeP
 {
     private static readonly TimeSpan WriteTimeout = TimeSpan.FromSeconds(10);
 
-    private Task _last = Task.CompletedTask;
+    private Task _lastChange = Task.CompletedTask;
 
     /// <summary>Changes the pods' MTU. It may be repeated, also after a crash between the journal write and the kernel call.</summary>
     /// <param name="isAffected">Selects the attachments on Fabric's bridge that get the new MTU.</param>
@@ -24,8 +24,8 @@ public sealed class PodMtuReconciler(IKernel kernel, LinkReconciler links, NodeP
         if (fromBytes == toBytes)
             return true;
         // One change at a time, or a later one could be overwritten.
-        var (earlier, done) = (_last, new TaskCompletionSource());
-        _last = done.Task;
+        var (earlier, done) = (_lastChange, new TaskCompletionSource());
+        _lastChange = done.Task;
         try
         {
             await earlier;
@@ -49,8 +49,8 @@ public sealed class PodMtuReconciler(IKernel kernel, LinkReconciler links, NodeP
         links.UpdatesInProgress.Add(attachment);
         try
         {
-            var answer = await host.AskAsync(Port.Id(attachment), new ChangeMtu(port.Attempt, toBytes), new AskContext(CorrelationId.None, WriteTimeout));
-            if (answer is AskResult.Replied { Reply: Port.Reply.Attached { State.Request: { } request } }
+            var result = await host.AskAsync(Port.Id(attachment), new ChangeMtu(port.Attempt, toBytes), new AskContext(CorrelationId.None, WriteTimeout));
+            if (result is AskResult.Replied { Reply: Port.Reply.Attached { State.Request: { } request } }
                 && !await kernel.SetMtuAsync(request, fromBytes, cancellationToken))
                 log.LogWarning("the pod of {Attachment} keeps the MTU {Mtu}, because its network namespace can't be opened: restart it", attachment, fromBytes);
         }

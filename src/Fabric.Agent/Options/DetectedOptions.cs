@@ -9,7 +9,7 @@ public sealed class DetectedOptions(RawOptions raw, Action<string> report)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
-    private readonly FileCachedValue<Dictionary<string, DetectedOption>> _last = new(
+    private readonly FileCachedValue<Dictionary<string, DetectedOption>> _cache = new(
         Path.Combine(raw.Text("state-dir")!, "detected-options.json"), DetectedOptionsJson.Default.DictionaryStringDetectedOption,
             "the detected CIDRs", report);
 
@@ -19,7 +19,7 @@ public sealed class DetectedOptions(RawOptions raw, Action<string> report)
     /// <returns>Why the API server could not be queried; null if it answered.</returns>
     public async Task<string?> ApplyAsync(IKubernetesReader api, TimeProvider time, CancellationToken cancellationToken)
     {
-        var detected = _last.TryRead(out var cached) ? cached : [];
+        var detected = _cache.TryRead(out var cached) ? cached : [];
         string? fault = null;
         using var deadline = new CancellationTokenSource(Timeout, time);
         // Without remembered values the agent can't start, so it waits as long as the client does.
@@ -29,7 +29,7 @@ public sealed class DetectedOptions(RawOptions raw, Action<string> report)
         {
             foreach (var (name, option) in await new ClusterCidrDetector(api).DetectAsync(linked.Token))
                 detected[name] = option;
-            _last.Write(detected);
+            _cache.Write(detected);
         }
         catch (Exception e) when (e is KubernetesException || e is OperationCanceledException && !cancellationToken.IsCancellationRequested)
         {

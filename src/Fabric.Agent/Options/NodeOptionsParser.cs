@@ -77,8 +77,8 @@ public sealed class NodeOptionsParser(RawOptions raw, ICollection<string> errors
     public static KubernetesTarget? KubernetesOf(RawOptions raw)
     {
         var errors = new List<string>();
-        var check = new NodeOptionsParser(raw, errors);
-        var apiTarget = check.Kubernetes(check.ClusterStore());
+        var parser = new NodeOptionsParser(raw, errors);
+        var apiTarget = parser.Kubernetes(parser.ClusterStore());
         return errors.Count == 0 ? apiTarget : null;
     }
 

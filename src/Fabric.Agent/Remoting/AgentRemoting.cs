@@ -202,11 +202,11 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
             ? new AuthorityLease(store)
             : new AuthoritySecret(api, ((ClusterStoreUri.Kubernetes)options.ClusterStore).Target.Namespace);
         var certificates = await AgentCertificates.OpenAsync(
-            authority, options.NodeName.Value, address.Address, new CertificateTimes(), time, Report, leave);
+            authority, options.NodeName.Value, address.Address, new CertificateTimings(), time, Report, leave);
         var cluster = new AgentCluster(new AgentClusterOptions(options.NodeName.Value, address)
         {
             MemberSlots = options.MemberSlots,
-            Associations = _associations,
+            ConnectionLog = _associations,
             System = new ClusterSystemOptions
             {
                 RequestHandler = handler,

@@ -14,7 +14,7 @@ public sealed class ObservationRecorder(AgentRemoting remoting, ChangeSignal cha
     : IAgentPart
 {
     private readonly PersistenceId _stream = AgentEvent.Stream(cluster);
-    private ImmutableArray<AgentObservation> _before;
+    private ImmutableArray<AgentObservation> _previousMembers;
     private long _lastSequenceNr;
 
     public Task RunAsync(CancellationToken cancellationToken) => changes.SubscribeAsync(() => RecordChanges(remoting.Read()), cancellationToken);
@@ -23,10 +23,10 @@ public sealed class ObservationRecorder(AgentRemoting remoting, ChangeSignal cha
     private void RecordChanges(RemotingStatus status)
     {
         // The signal is also raised for many other changes, such as each node that joins.
-        if (!status.IsUp || status.Members.IsEmpty || status.Members == _before)
+        if (!status.IsUp || status.Members.IsEmpty || status.Members == _previousMembers)
             return;
-        var before = _before.IsDefault ? status.Members : _before;
-        _before = status.Members;
+        var before = _previousMembers.IsDefault ? status.Members : _previousMembers;
+        _previousMembers = status.Members;
         foreach (var current in status.Members)
         {
             var previous = before.FirstOrDefault(m => m.Node == current.Node);

@@ -16,7 +16,7 @@ internal static class RemotingFeature
         .AddSingleton(s =>
         {
             var (options, node) = (s.GetRequiredService<NodeOptions>(), s.GetRequiredService<NodeParameters>());
-            return s.Create<AgentRemoting>(options.RemotingAddress ?? new IPEndPoint(node.Vteps[0].ToNet(), NodeOptions.RemotingPort),
+            return s.Create<AgentRemoting>(options.RemotingAddress ?? new IPEndPoint(node.Vteps[0].ToIPAddress(), NodeOptions.RemotingPort),
                 s.GetRequiredService<ClusterLink>().Changes);
         })
         .AddPart(s => s.Create<ObservationRecorder>(s.GetRequiredService<ClusterLink>().Changes, s.GetRequiredService<NodeOptions>().ClusterName));

@@ -68,17 +68,17 @@ internal sealed class AgentChecks(Kubectl kubectl, KubectlReader api)
 
     private static ObjectCondition? ConditionOf(NodeNetworkStatus? status, string type) => status?.Conditions.FirstOrDefault(c => c.Type == type);
 
-    /// <param name="error">Why there is no <paramref name="answer"/>.</param>
-    private static CheckResult Evaluate(ClusterNode node, NodeNetworkStatus? reported, StatusResult? answer, string? error)
+    /// <param name="error">Why there is no <paramref name="status"/>.</param>
+    private static CheckResult Evaluate(ClusterNode node, NodeNetworkStatus? reported, StatusResult? status, string? error)
     {
         var (logs, ready) = ($"kubectl logs -n {AgentPods.Namespace} {node.AgentPod}", ConditionOf(reported, "Ready"));
-        var result = answer switch
+        var result = status switch
         {
             null => CheckResult.Fail(Name, $"the agent does not answer: {error}", logs),
             { Cluster: { Reachable: false } cluster } => CheckResult.Fail(Name,
                 $"its requests to {(cluster.Store.StartsWith("kubernetes", StringComparison.Ordinal) ? "the API server" : "the cluster store")} fail"
-                + string.Concat(answer.Conditions.Take(1).Select(cause => $": {cause}")), $"kubectl fabric --node {node.Name} status"),
-            { Readiness.Ready: false } => CheckResult.Fail(Name, $"not ready: {string.Join("; ", answer.Readiness.Reasons)}", logs),
+                + string.Concat(status.Conditions.Take(1).Select(cause => $": {cause}")), $"kubectl fabric --node {node.Name} status"),
+            { Readiness.Ready: false } => CheckResult.Fail(Name, $"not ready: {string.Join("; ", status.Readiness.Reasons)}", logs),
             _ when ready?.Status != "True" => CheckResult.Fail(Name, $"its NodeNetwork is not ready: {ready?.Message ?? "the agent has written none"}", logs),
             _ when ConditionOf(reported, "AgentsReachable") is { Status: "False" } isolated =>
                 CheckResult.Warn(Name, $"{isolated.Message}", "kubectl fabric members"),
@@ -86,7 +86,7 @@ internal sealed class AgentChecks(Kubectl kubectl, KubectlReader api)
                 CheckResult.Warn(Name, $"{unreachable.Length} other agents don't answer, such as that of {peer}", "kubectl fabric members"),
             _ when reported!.FailingPeers is [var peer, ..] =>
                 CheckResult.Warn(Name, $"{reported.Peers.Failing} of its peers are failing, such as {peer.Node}: {peer.Reason}", "kubectl fabric members"),
-            _ => CheckResult.Pass(Name, $"ready, version {answer.Version}"),
+            _ => CheckResult.Pass(Name, $"ready, version {status.Version}"),
         };
         return result with { Node = node.Name };
     }

@@ -19,7 +19,7 @@ internal sealed class SizingChecks(ImmutableArray<ClusterNode> allNodes)
     public static ImmutableArray<AgentSize> Sizes { get; } = [new(300, 100, 250), new(2000, 200, 400), new(5000, 300, 600)];
 
     /// <summary>The leader's peak memory use, as a multiple of its memory request.</summary>
-    public static int LimitFactor => 2;
+    public static int MemoryLimitFactor => 2;
 
     public IEnumerable<CheckResult> CheckResources(AgentResources resources)
     {
@@ -33,10 +33,10 @@ internal sealed class SizingChecks(ImmutableArray<ClusterNode> allNodes)
             yield return CheckResult.Warn(Name, $"the agents request less CPU or memory than {allNodes.Length} nodes need",
                 $"set agent.resources.requests to cpu: {size.Millicores}m and memory: {size.MemoryMiB}Mi ({ManualPage})");
         }
-        if (resources.MemoryLimitBytes < LimitFactor * size.MemoryMiB * Mebi)
+        if (resources.MemoryLimitBytes < MemoryLimitFactor * size.MemoryMiB * Mebi)
         {
             yield return CheckResult.Warn(Name, $"the leader of {allNodes.Length} nodes may exceed the agents' memory limit",
-                $"remove agent.resources.limits.memory, or set it to {LimitFactor * size.MemoryMiB}Mi ({ManualPage})");
+                $"remove agent.resources.limits.memory, or set it to {MemoryLimitFactor * size.MemoryMiB}Mi ({ManualPage})");
         }
     }
 

@@ -42,7 +42,7 @@ internal sealed class UpgradeChecks(CheckRun run)
     private static CheckResult[] ResultsOf(DryRunReport report)
     {
         var isSame = report.Added.IsEmpty && report.Removed.IsEmpty;
-        var cut = report.Verdicts.Count(verdict => verdict.IsCut);
+        var cut = report.Verdicts.Count(verdict => verdict.IsNewlyBlocked);
         return
         [
             CheckResult.Pass(Replay, $"{report.To} reads the journal of {report.From}"),

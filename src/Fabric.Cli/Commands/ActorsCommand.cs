@@ -21,21 +21,21 @@ internal static class ActorsCommand
         command.SetAction(async (parsed, cancellationToken) =>
         {
             using var agent = common.Connect(parsed);
-            var (_, answer) = await agent.GetAsync(AdminPaths.Actors, AdminJson.Default.ActorsResult, cancellationToken);
+            var (_, result) = await agent.GetAsync(AdminPaths.Actors, AdminJson.Default.ActorsResult, cancellationToken);
             if (parsed.GetValue(path) is { Length: > 0 } root)
             {
-                answer = answer with { Actors = [.. answer.Actors.Where(a => IsInSubtree(a, root.TrimEnd('/')))] };
-                if (answer.Actors.IsEmpty)
+                result = result with { Actors = [.. result.Actors.Where(a => IsInSubtree(a, root.TrimEnd('/')))] };
+                if (result.Actors.IsEmpty)
                 {
                     throw new CommandException(ExitCode.Failure,
-                        $"no actor '{root}' is in memory on {answer.Node}; 'fabric actors' lists those that are. Idle actors stop after two minutes");
+                        $"no actor '{root}' is in memory on {result.Node}; 'fabric actors' lists those that are. Idle actors stop after two minutes");
                 }
             }
             await using var output = StdoutStream.Buffered();
             if (common.IsJson(parsed))
-                output.Write($"{JsonSerializer.Serialize(answer, AdminJson.Default.ActorsResult)}\n");
+                output.Write($"{JsonSerializer.Serialize(result, AdminJson.Default.ActorsResult)}\n");
             else
-                Tables.WriteActors(answer, output);
+                Tables.WriteActors(result, output);
             return ExitCode.Ok;
         });
         return command;

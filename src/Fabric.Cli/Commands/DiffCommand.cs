@@ -43,13 +43,13 @@ internal sealed class DiffCommand(CommonOptions common)
             : NodeName.TryParse(name, null, out var nodeName) ? nodeName
             : throw new CommandException(ExitCode.Usage, $"--node '{name}' is not a valid node name: {NodeName.Validate(name)}");
         await using var history = await _history.OpenOneAsync(parsed, cancellationToken);
-        var answer = await NodeDifference.ComputeAsync(
+        var result = await NodeDifference.ComputeAsync(
             history, from, to, new DiffScope(parsed.GetValue(_pod), node, parsed.GetValue(_flows)), cancellationToken);
         await using var output = StdoutStream.Buffered();
         if (common.IsJson(parsed))
-            output.Write($"{JsonSerializer.Serialize(answer, AdminJson.Default.DiffResult)}\n");
+            output.Write($"{JsonSerializer.Serialize(result, AdminJson.Default.DiffResult)}\n");
         else
-            DiffView.Write(answer, output, now);
+            DiffView.Write(result, output, now);
         return ExitCode.Ok;
     }
 }

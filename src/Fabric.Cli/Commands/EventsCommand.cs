@@ -82,12 +82,12 @@ internal sealed class EventsCommand(CommonOptions common)
             return ExitCode.Ok;
         using var remote = node is null ? null : new AgentClient(parsed.GetValue(common.AdminSocket)!, node);
         var agent = remote ?? localAgent;
-        await using var answer = agent.GetLinesAsync(AdminPaths.Events + EventQueryText.Format(query), cancellationToken)
+        await using var response = agent.GetLinesAsync(AdminPaths.Events + EventQueryText.Format(query), cancellationToken)
             .GetAsyncEnumerator(cancellationToken);
         bool hasLine;
         try
         {
-            hasLine = await answer.MoveNextAsync();
+            hasLine = await response.MoveNextAsync();
         }
         catch (CommandException e) when (e.ExitCode == ExitCode.Unreachable && !query.Follow && _history.GetPathsOrDefault(parsed).All(File.Exists))
         {
@@ -96,13 +96,13 @@ internal sealed class EventsCommand(CommonOptions common)
             await PrintJournalsAsync(local, query, parsed, output, now, cancellationToken);
             return ExitCode.Ok;
         }
-        var lines = CreatePrinter(parsed, output, now, hasNodes: false);
-        for (; hasLine; hasLine = await answer.MoveNextAsync())
+        var printer = CreatePrinter(parsed, output, now, hasNodes: false);
+        for (; hasLine; hasLine = await response.MoveNextAsync())
         {
             if (common.IsJson(parsed))
-                output.Write($"{answer.Current}\n");
+                output.Write($"{response.Current}\n");
             else
-                lines.Write(AgentClient.Deserialize(answer.Current, AdminJson.Default.EventEntry));
+                printer.Write(AgentClient.Deserialize(response.Current, AdminJson.Default.EventEntry));
             if (query.Follow)
                 await output.FlushAsync(cancellationToken);
         }
@@ -188,14 +188,14 @@ internal sealed class EventsCommand(CommonOptions common)
     {
         if (nodes.Length > 1 && (query.Since?.Ordering ?? query.Until?.Ordering) is not null)
             throw new CommandException(ExitCode.Usage, "event numbers differ between journals: with several journals, give --since and --until as times");
-        var lines = CreatePrinter(parsed, output, now, nodes.Length > 1);
+        var printer = CreatePrinter(parsed, output, now, nodes.Length > 1);
         var events = MergedEvents.MergeAsync(nodes, query.Limit, cancellationToken);
         await foreach (var entry in events)
         {
             if (common.IsJson(parsed))
                 output.Write($"{JsonSerializer.Serialize(entry, AdminJson.Default.EventEntry)}\n");
             else
-                lines.Write(entry);
+                printer.Write(entry);
         }
     }
 

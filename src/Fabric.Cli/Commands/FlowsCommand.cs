@@ -8,8 +8,8 @@ namespace Fabric.Cli;
 internal static class FlowsCommand
 {
     public static Command Create(CommonOptions common) => new StateCommand<FlowsResult>(common, AdminPaths.Flows, () => AdminJson.Default.FlowsResult,
-            (past, _, cancellationToken) => past.FlowsAsync(cancellationToken),
-            (answer, _, output) => Tables.WriteFlows(answer, output))
+            (past, _, cancellationToken) => past.GetFlowsAsync(cancellationToken),
+            (result, _, output) => Tables.WriteFlows(result, output))
         {
             CommentPrefix = "# ",
         }

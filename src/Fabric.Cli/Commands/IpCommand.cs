@@ -61,9 +61,9 @@ internal static class IpCommand
             using var agent = new AgentClient(socket);
             using var history = await ClusterHistory.OpenAsync(agent, IpHistoryQuery.FullRange, cancellationToken);
             var localJournal = await HistoryOptions.FindAgentJournalAsync(parsed, cancellationToken);
-            var answer = await IpHistoryQuery.SearchClusterAsync(address, localJournal, agent, history, cancellationToken);
+            var result = await IpHistoryQuery.SearchClusterAsync(address, localJournal, agent, history, cancellationToken);
             FetchedJournals.ReportGaps(history.Gaps);
-            return answer;
+            return result;
         }
         catch (CommandException)
         {
@@ -74,17 +74,17 @@ internal static class IpCommand
 
     private static void WriteClusterResult(IpHistoryResult owners, TextWriter output)
     {
-        if (owners.Holders.IsEmpty)
+        if (owners.Allocations.IsEmpty)
             output.Write($"no pod got or released {owners.Address} in the recorded history; fabric explain ip {owners.Address} shows its current use\n");
         else
             new CauseView(output, DateTimeOffset.UtcNow).Write(owners);
     }
 
-    private static void Write(IpHistoryResult a, TextWriter output, DateTimeOffset now)
+    private static void Write(IpHistoryResult result, TextWriter output, DateTimeOffset now)
     {
-        if (a.Holders.IsEmpty)
-            output.Write($"no pod of this node held {a.Address} in the recorded history; fabric explain ip {a.Address} shows its current use\n");
+        if (result.Allocations.IsEmpty)
+            output.Write($"no pod of this node held {result.Address} in the recorded history; fabric explain ip {result.Address} shows its current use\n");
         else
-            new CauseView(output, now).Write(a);
+            new CauseView(output, now).Write(result);
     }
 }

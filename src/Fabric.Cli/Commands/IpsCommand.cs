@@ -8,7 +8,7 @@ namespace Fabric.Cli;
 internal static class IpsCommand
 {
     public static Command Create(CommonOptions common) => new StateCommand<IpsResult>(common, AdminPaths.Ips, () => AdminJson.Default.IpsResult,
-            (past, _, cancellationToken) => past.IpsAsync(cancellationToken),
-            (answer, _, output) => Tables.WriteIps(answer, output))
+            (past, _, cancellationToken) => past.GetIpsAsync(cancellationToken),
+            (result, _, output) => Tables.WriteIps(result, output))
         .Create("ips", "Lists this node's address pools and the pod that holds each address.");
 }

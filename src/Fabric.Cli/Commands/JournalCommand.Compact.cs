@@ -42,11 +42,11 @@ internal sealed partial class JournalCommand
             HistoryOptions.RequireLocalNode(parsed);
             var path = Path.GetFullPath(await _history.FindOneAsync(parsed, cancellationToken));
             using var fileLock = TryLock(path, out var lockError);
-            var answer = fileLock is null
+            var result = fileLock is null
                 ? await CompactViaAgentAsync(parsed, path, lockError, $"?keep={age}&maxSize={bytes}", cancellationToken)
                 : await CompactAsync(path, new Retention(maxAge, maxBytes), cancellationToken);
-            await ResultPrinter.WriteAsync(common, parsed, answer, () => AdminJson.Default.AdminOperationResult,
-                (a, output) => output.Write($"{a.Done}\n"));
+            await ResultPrinter.WriteAsync(common, parsed, result, () => AdminJson.Default.AdminOperationResult,
+                (a, output) => output.Write($"{a.Message}\n"));
             return ExitCode.Ok;
         });
         setExamples(command, ["fabric journal compact --keep 3d --max-size 200MiB"]);

@@ -22,7 +22,7 @@ internal sealed class MembersCommand
     {
         _common = common;
         _query = new StateCommand<MembersResult>(common, AdminPaths.Members, () => AdminJson.Default.MembersResult,
-            (past, _, cancellationToken) => past.MembersAsync(cancellationToken), Write);
+            (past, _, cancellationToken) => past.GetMembersAsync(cancellationToken), Write);
     }
 
     public static Command Create(CommonOptions common)
@@ -44,12 +44,12 @@ internal sealed class MembersCommand
         var lastKey = "";
         await foreach (var line in agent.GetLinesAsync($"{AdminPaths.Members}?watch=true", cancellationToken))
         {
-            var answer = AgentClient.Deserialize(line, AdminJson.Default.MembersResult);
+            var result = AgentClient.Deserialize(line, AdminJson.Default.MembersResult);
             // Compare only what describes the members: the times of contact change all the time.
-            var key = string.Join('\n', answer.Members.Select(m =>
+            var key = string.Join('\n', result.Members.Select(m =>
                 $"{m.Node} {m.NodeUid} {m.Incarnation} {m.State} {m.Since} {m.IsSingleton} {m.IsDrained} {string.Join(',', m.PodCidrs)} "
                 + $"{m.Agent?.Status} {string.Join(',', m.Agent?.UnreachableFrom ?? [])}"))
-                + answer.Cluster?.Reachable;
+                + result.Cluster?.Reachable;
             if (key == lastKey)
                 continue;
             if (_common.IsJson(parsed))
@@ -59,8 +59,8 @@ internal sealed class MembersCommand
             else
             {
                 if (lastKey.Length > 0)
-                    output.Write($"\n{Humanize.Time(answer.At, answer.At)}\n");
-                Write(answer, parsed, output);
+                    output.Write($"\n{Humanize.Time(result.At, result.At)}\n");
+                Write(result, parsed, output);
             }
             lastKey = key;
             await output.FlushAsync(cancellationToken);
@@ -68,6 +68,6 @@ internal sealed class MembersCommand
         return ExitCode.Ok;
     }
 
-    private void Write(MembersResult answer, ParseResult parsed, TextWriter output) =>
-        Tables.WriteMembers(answer, parsed.GetValue(_common.Verbose), parsed.GetValue(_all), output);
+    private void Write(MembersResult result, ParseResult parsed, TextWriter output) =>
+        Tables.WriteMembers(result, parsed.GetValue(_common.Verbose), parsed.GetValue(_all), output);
 }

@@ -11,8 +11,8 @@ internal static class MeshCommand
     {
         var network = new Option<string?>("--network") { Description = "Show this virtual network, not the default one", HelpName = "NAME" };
         return new StateCommand<MeshResult>(common, AdminPaths.Mesh, () => AdminJson.Default.MeshResult,
-                (past, parsed, cancellationToken) => past.MeshAsync(parsed.GetValue(network), cancellationToken),
-                (answer, _, output) => Tables.WriteMesh(answer, output))
+                (past, parsed, cancellationToken) => past.GetMeshAsync(parsed.GetValue(network), cancellationToken),
+                (result, _, output) => Tables.WriteMesh(result, output))
             {
                 QueryString = parsed => parsed.GetValue(network) is { } name ? $"?network={Uri.EscapeDataString(name)}" : "",
             }

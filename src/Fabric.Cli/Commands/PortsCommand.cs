@@ -8,7 +8,7 @@ namespace Fabric.Cli;
 internal static class PortsCommand
 {
     public static Command Create(CommonOptions common) => new StateCommand<PortsResult>(common, AdminPaths.Ports, () => AdminJson.Default.PortsResult,
-            (past, _, cancellationToken) => past.PortsAsync(cancellationToken),
-            (answer, parsed, output) => Tables.WritePorts(answer, parsed.GetValue(common.Verbose), output))
+            (past, _, cancellationToken) => past.GetPortsAsync(cancellationToken),
+            (result, parsed, output) => Tables.WritePorts(result, parsed.GetValue(common.Verbose), output))
         .Create("ports", "Lists this node's pod interfaces.");
 }

@@ -26,10 +26,10 @@ internal sealed class TraceCommand
             private Open vSwitch, which is removed afterwards. No packet is sent.
             """, async (parsed, cancellationToken) =>
             {
-                var answer = await trace.TraceAsync(parsed, cancellationToken);
-                await ResultPrinter.WriteAsync(common, parsed, answer, () => DiagnosticsJson.Default.TraceResult,
+                var result = await trace.TraceAsync(parsed, cancellationToken);
+                await ResultPrinter.WriteAsync(common, parsed, result, () => DiagnosticsJson.Default.TraceResult,
                     (a, output) => TraceView.Write(a, parsed.GetValue(common.Verbose), parsed.GetValue(common.AllNodes), output));
-                return answer.IsAnswered ? ExitCode.Ok : ExitCode.Failure;
+                return result.IsAnswered ? ExitCode.Ok : ExitCode.Failure;
             });
     }
 

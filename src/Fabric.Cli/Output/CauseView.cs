@@ -16,7 +16,7 @@ internal sealed class CauseView(TextWriter output, DateTimeOffset now)
             if (finding.Flows.Length > MaxFlows)
                 output.Write($"… and {finding.Flows.Length - MaxFlows} more flows\n");
             if (result.Remark is null)
-                output.Write($"for {Humanize.ShortIds(finding.Words)}:\n");
+                output.Write($"for {Humanize.ShortIds(finding.OwnerName)}:\n");
             else
                 output.Write($"{Humanize.ShortIds(result.Remark)}:\n");
             CauseLines.Write(finding.Chain, now, output);
@@ -24,8 +24,8 @@ internal sealed class CauseView(TextWriter output, DateTimeOffset now)
         }
         if (result.Flows.IsEmpty)
             output.Write($"{result.Remark}\n");
-        if (result.Others > 0)
-            output.Write($"Flows of {result.Others} other causes match too: give more of the match to see them.\n");
+        if (result.OmittedCount > 0)
+            output.Write($"Flows of {result.OmittedCount} other causes match too: give more of the match to see them.\n");
         if (result.Drift is { } drift)
             output.Write($"found on the bridge as drift: {CauseLines.Format(drift, now)}\n");
     }
@@ -50,17 +50,17 @@ internal sealed class CauseView(TextWriter output, DateTimeOffset now)
 
     public void Write(IpHistoryResult result)
     {
-        var hasNodes = result.Holders.Any(h => h.Node is not null);
+        var hasNodes = result.Allocations.Any(period => period.Node is not null);
         var table = new Table(["FROM", "TO", "POD", .. hasNodes ? ["NODE"] : Array.Empty<string>(), "OWNER", "POOL", "RELEASED BECAUSE"]);
-        foreach (var h in result.Holders)
+        foreach (var period in result.Allocations)
         {
-            table.Add([h.From is null ? "before the oldest event" : Humanize.Time(h.From, now),
-                h.To is null ? "still" : Humanize.Time(h.To, now),
-                h.Pod is { } pod ? $"{pod.Namespace}/{pod.Name}" : null, .. hasNodes ? [$"{h.Node}"] : Array.Empty<string>(),
-                Humanize.ShortIds(h.Attachment.ToString()), h.Pool.Key, h.Why is { } why ? Humanize.ShortIds(why) : null]);
+            table.Add([period.From is null ? "before the oldest event" : Humanize.Time(period.From, now),
+                period.To is null ? "still" : Humanize.Time(period.To, now),
+                period.Pod is { } pod ? $"{pod.Namespace}/{pod.Name}" : null, .. hasNodes ? [$"{period.Node}"] : Array.Empty<string>(),
+                Humanize.ShortIds(period.Attachment.ToString()), period.Pool.Key, period.ReleaseReason is { } why ? Humanize.ShortIds(why) : null]);
         }
         table.Write(output);
-        foreach (var early in result.Holders.Where(h => h.EndedRest))
-            output.Write($"{Humanize.ShortIds(early.Attachment.ToString())} got it soon after its release, because no other address was free\n");
+        foreach (var reused in result.Allocations.Where(period => period.WasQuarantined))
+            output.Write($"{Humanize.ShortIds(reused.Attachment.ToString())} got it soon after its release, because no other address was free\n");
     }
 }

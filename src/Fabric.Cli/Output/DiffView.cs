@@ -6,9 +6,9 @@ namespace Fabric.Cli;
 /// <summary>Shows what changed, grouped by cause: + is new, - is gone, ~ is changed.</summary>
 internal static class DiffView
 {
-    public static void Write(DiffResult answer, TextWriter output, DateTimeOffset now)
+    public static void Write(DiffResult result, TextWriter output, DateTimeOffset now)
     {
-        foreach (var group in answer.Groups)
+        foreach (var group in result.Groups)
         {
             output.Write(group.Cause is { } c
                 ? $"{Humanize.Time(c.Time, now)}  {Humanize.ShortIds(c.Text)}{(c.ObjectRef is { } o ? $" ({o})" : "")}\n"
@@ -18,13 +18,13 @@ internal static class DiffView
                 output.Write($"  {Sign(change)} {Describe(change)}\n");
             }
         }
-        if (answer.Groups.IsEmpty)
+        if (result.Groups.IsEmpty)
             output.Write("no differences\n");
-        if (answer.PodsBetween > 0)
-            output.Write($"{answer.PodsBetween} {(answer.PodsBetween == 1 ? "pod" : "pods")} came and went in between\n");
-        if (!answer.MembersBetween.IsEmpty)
-            output.Write($"members that changed in between, but are the same at both times: {string.Join(", ", answer.MembersBetween)}\n");
-        foreach (var line in AsOfLines.Of(answer.From, now).Concat(AsOfLines.Of(answer.To, now)))
+        if (result.TransientPods > 0)
+            output.Write($"{result.TransientPods} {(result.TransientPods == 1 ? "pod" : "pods")} came and went in between\n");
+        if (!result.FlappedMembers.IsEmpty)
+            output.Write($"members that changed in between, but are the same at both times: {string.Join(", ", result.FlappedMembers)}\n");
+        foreach (var line in AsOfLines.Of(result.From, now).Concat(AsOfLines.Of(result.To, now)))
             output.Write($"{line}\n");
     }
 

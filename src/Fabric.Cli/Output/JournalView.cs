@@ -13,7 +13,7 @@ internal static class JournalView
         void Line(string name, string value) => output.Write($"{name,-11}{value}\n");
         string Time(DateTimeOffset? time) => Humanize.Time(time, now);
 
-        var (journal, horizon) = (info.Journal, info.Journal.Horizon);
+        var (journal, horizon) = (info.Journal, info.Journal.Extent);
         Line("journal", $"{info.Path}, format {journal.Format}, {Humanize.Bytes(horizon.SizeBytes)} ({Humanize.Bytes(journal.FreeBytes)} free), "
             + $"log {Humanize.Bytes(journal.LogBytes)}");
         Line("events", $"{journal.Kinds.Sum(k => k.Events)}, #{horizon.FirstOrdering} to #{horizon.LastOrdering}, "
@@ -43,12 +43,12 @@ internal static class JournalView
         kinds.Write(output);
     }
 
-    public static void WriteCheckResult(JournalCheckResult verdict, TextWriter output)
+    public static void WriteCheckResult(JournalCheckResult result, TextWriter output)
     {
-        if (verdict.IsIntact)
-            output.Write($"{verdict.Path} is intact: {verdict.Events} events\n");
+        if (result.IsIntact)
+            output.Write($"{result.Path} is intact: {result.Events} events\n");
         else
-            WriteFindings(verdict.Path, verdict.Findings, output);
+            WriteFindings(result.Path, result.Findings, output);
     }
 
     /// <summary>One line for each finding, with the last intact state snapshot before it.</summary>
@@ -59,7 +59,7 @@ internal static class JournalView
         foreach (var f in findings)
         {
             table.Add(f.Table, $"{f.Row}", f.Ordering is { } o ? $"#{o}" : null, f.Stream is { } stream ? Humanize.ShortIds(stream.Value) : null,
-                $"{f.SequenceNr}", f.StateBefore is { } state ? $"#{state}" : null, f.What);
+                $"{f.SequenceNr}", f.StateBefore is { } state ? $"#{state}" : null, f.Description);
         }
         table.Write(output);
     }

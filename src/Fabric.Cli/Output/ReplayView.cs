@@ -14,7 +14,7 @@ internal sealed record ReplaySummary(
     long Ordering, DateTimeOffset Time, long Events, int Ports, int ReadyPorts, int Addresses, int Tunnels, int Flows, string? StoppedAt)
 {
     public static ReplaySummary Of(NodeState state, long events, string? stoppedAt) => new(state.Ordering, state.Hlc.Time, events,
-        state.Ports.Count, state.Ports.Values.Count(p => p.Stage == PortStage.Ready), state.Pools.Values.Sum(p => p.Allocator.Held.Count),
+        state.Ports.Count, state.Ports.Values.Count(p => p.Stage == PortStage.Ready), state.Pools.Values.Sum(p => p.Allocator.Allocations.Count),
         state.Tunnels.Count + state.NetworkTunnels.Count, state.Flows.Programmed.Count, stoppedAt);
 }
 

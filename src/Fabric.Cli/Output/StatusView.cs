@@ -22,7 +22,7 @@ internal static class StatusView
             Line("overlay", $"{o.Overlay}{(o.OverlayPort > 0 ? $" port {o.OverlayPort}" : "")}, VNI {o.Vni}, MTU {o.MtuBytes}");
         Line("pod CIDRs", s.PodCidrs.IsEmpty ? "none yet" : Humanize.List(s.PodCidrs));
         Line("gateway", s.GatewayAddresses.IsEmpty ? "-" : Humanize.List(s.GatewayAddresses));
-        Line("Open vSwitch", (s.Switch.Connected, s.Switch.InStep) switch
+        Line("Open vSwitch", (s.Switch.Connected, s.Switch.IsInSync) switch
         {
             (true, true) => $"connected{VersionSuffix(s.Switch)}",
             (true, false) => $"connected{VersionSuffix(s.Switch)}, syncing",

@@ -9,38 +9,38 @@ internal sealed class TimelineView(TextWriter output, DateTimeOffset now)
 {
     private const int BarWidth = 24;
 
-    public void Write(PodTimelineResult a)
+    public void Write(PodTimelineResult result)
     {
         var lastHeading = "";
-        foreach (var run in a.Runs)
+        foreach (var attempt in result.Attempts)
         {
-            var heading = $"{(run.Pod is { } pod ? $"{pod}, uid {pod.Uid}, " : "")}{Humanize.ShortIds(run.Attachment.ToString())}";
+            var heading = $"{(attempt.Pod is { } pod ? $"{pod}, uid {pod.Uid}, " : "")}{Humanize.ShortIds(attempt.Attachment.ToString())}";
             if (heading != lastHeading)
                 output.Write($"{lastHeading = heading}\n");
-            Write(run);
+            Write(attempt);
         }
     }
 
-    private void Write(TimelineAttempt run)
+    private void Write(TimelineAttempt attempt)
     {
-        var end = run.Failure is { } failure ? $", FAILED: {failure}" : run.IsOver ? "" : ", not finished";
-        output.Write($"  {run.Operation} at {Humanize.Time(run.Began, now)}, {Milliseconds(run.Milliseconds)}, "
-            + $"request {run.Correlation}{end}\n");
-        foreach (var stage in run.Stages)
+        var end = attempt.Failure is { } failure ? $", FAILED: {failure}" : attempt.IsFinished ? "" : ", not finished";
+        output.Write($"  {attempt.Operation} at {Humanize.Time(attempt.Began, now)}, {Milliseconds(attempt.Milliseconds)}, "
+            + $"request {attempt.Correlation}{end}\n");
+        foreach (var stage in attempt.Stages)
         {
-            output.Write($"    {Milliseconds(stage.Milliseconds),10}  {Bar(run, stage)}  {stage.Name,-15}  "
+            output.Write($"    {Milliseconds(stage.Milliseconds),10}  {Bar(attempt, stage)}  {stage.Name,-15}  "
                 + $"{Humanize.ShortIds(stage.Text)}\n");
         }
     }
 
     /// <summary>Marks the time since the previous stage as a part of the attempt's whole time.</summary>
-    private static string Bar(TimelineAttempt run, TimelineStage stage)
+    private static string Bar(TimelineAttempt attempt, TimelineStage stage)
     {
-        if (run.Milliseconds <= 0)
+        if (attempt.Milliseconds <= 0)
             return new string('.', BarWidth);
-        var from = (int)Math.Floor((stage.Milliseconds - stage.Took) / run.Milliseconds * BarWidth);
-        var to = (int)Math.Ceiling(stage.Milliseconds / run.Milliseconds * BarWidth);
-        var length = stage.Took > 0 ? Math.Max(1, Math.Min(BarWidth, to) - from) : 0;
+        var from = (int)Math.Floor((stage.Milliseconds - stage.DurationMs) / attempt.Milliseconds * BarWidth);
+        var to = (int)Math.Ceiling(stage.Milliseconds / attempt.Milliseconds * BarWidth);
+        var length = stage.DurationMs > 0 ? Math.Max(1, Math.Min(BarWidth, to) - from) : 0;
         return (new string('.', from) + new string('#', length)).PadRight(BarWidth, '.');
     }
 

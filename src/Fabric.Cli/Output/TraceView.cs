@@ -11,41 +11,41 @@ internal static class TraceView
     private const string RemotePodHint = "  to find a pod of another node, add --all-nodes, or --journal FILE for each node\n";
 
     /// <param name="hasAllNodes">Whether the journals of all nodes were read.</param>
-    public static void Write(TraceResult a, bool verbose, bool hasAllNodes, TextWriter output)
+    public static void Write(TraceResult trace, bool verbose, bool hasAllNodes, TextWriter output)
     {
         var now = DateTimeOffset.UtcNow;
-        output.Write($"{a.Question}\nevaluated by {a.Evaluator}; "
-            + $"{string.Join(", ", a.Nodes.Select(n => $"{n.Node} at {Humanize.Time(n.Time, now)}, #{n.Ordering}"))}\n");
-        foreach (var node in a.Nodes.Where(n => n.Gap is not null))
+        output.Write($"{trace.Query}\nevaluated by {trace.Evaluator}; "
+            + $"{string.Join(", ", trace.Nodes.Select(n => $"{n.Node} at {Humanize.Time(n.Time, now)}, #{n.Ordering}"))}\n");
+        foreach (var node in trace.Nodes.Where(n => n.Gap is not null))
             output.Write($"{node.Node} recorded nothing from {Humanize.Time(node.Gap!.From, now)} to {Humanize.Time(node.Gap.To, now)}: {node.Gap.Reason}\n");
-        WriteHops("the packet", a.Packet, verbose, output);
-        WriteHops("the answer", a.Answer, verbose, output);
+        WriteHops("the packet", trace.Packet, verbose, output);
+        WriteHops("the answer", trace.Reply, verbose, output);
         output.Write("\n");
-        WriteVerdict(a, hasAllNodes, output);
+        WriteVerdict(trace, hasAllNodes, output);
     }
 
     /// <summary>Prints the verdict. If the packet or its reply was dropped, also prints the responsible flow and its cause.</summary>
-    public static void WriteVerdict(TraceResult a, bool hasAllNodes, TextWriter output)
+    public static void WriteVerdict(TraceResult trace, bool hasAllNodes, TextWriter output)
     {
-        if (a is { Address: { } address, Packet: not null })
+        if (trace is { Address: { } address, Packet: not null })
             output.Write($"{address}\n");
-        if (a.Service is { } service)
+        if (trace.Service is { } service)
             output.Write($"{service}\n");
-        output.Write($"{(a.IsAnswered ? "✓" : "✗")} {a.Verdict}\n");
-        foreach (var note in a.Notes)
+        output.Write($"{(trace.IsAnswered ? "✓" : "✗")} {trace.Verdict}\n");
+        foreach (var note in trace.Notes)
             output.Write($"  {note}\n");
-        foreach (var warning in a.Warnings)
+        foreach (var warning in trace.Warnings)
             output.Write($"  ! {warning}\n");
-        if (a is { Packet: null, Service: null, Address: null } && !hasAllNodes)
+        if (trace is { Packet: null, Service: null, Address: null } && !hasAllNodes)
             output.Write(RemotePodHint);
-        if (a is { Packet: null, Cause: { } untracedCause })
+        if (trace is { Packet: null, Cause: { } untracedCause })
             CauseLines.Write(untracedCause, DateTimeOffset.UtcNow, output);
         foreach (var feature in InstalledFeatures.Of<ITraceView>())
-            feature.WriteDetails(a, output);
-        if (a.IsAnswered || (a.HasArrived ? a.Answer : a.Packet)?.Hops[^1].Steps[^1] is not { Flow: { } flow } last)
+            feature.WriteDetails(trace, output);
+        if (trace.IsAnswered || (trace.HasArrived ? trace.Reply : trace.Packet)?.Hops[^1].Steps[^1] is not { Flow: { } flow } last)
             return;
         output.Write($"  by {flow}\n  {last.Cause}\n");
-        if (a.Cause is { Links.IsEmpty: false } cause)
+        if (trace.Cause is { Links.IsEmpty: false } cause)
             CauseLines.Write(cause, DateTimeOffset.UtcNow, output);
     }
 

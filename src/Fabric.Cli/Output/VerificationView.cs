@@ -10,12 +10,12 @@ internal static class VerificationView
     {
         foreach (var d in v.Differences)
         {
-            output.Write($"{d.What}{(d.Subject.Length > 0 ? $": {Humanize.ShortIds(d.Subject)}" : "")}\n");
-            if (d.Wanted is not null)
-                output.Write($"  should be  {d.Wanted}\n");
-            if (d.Found is not null)
-                output.Write($"  is         {d.Found}\n");
-            output.Write(d.Because is { } e
+            output.Write($"{d.Kind}{(d.Subject.Length > 0 ? $": {Humanize.ShortIds(d.Subject)}" : "")}\n");
+            if (d.Desired is not null)
+                output.Write($"  should be  {d.Desired}\n");
+            if (d.Actual is not null)
+                output.Write($"  is         {d.Actual}\n");
+            output.Write(d.Cause is { } e
                 ? $"  because    #{e.Ordering} {Humanize.Time(e.Time, v.At)} {Humanize.ShortIds($"{e.Stream}: {e.Text}")}\n"
                 : "  because    no event in the journal requires it\n");
             if (d.Remedy is not null)
@@ -23,7 +23,7 @@ internal static class VerificationView
         }
         var compared = $"{v.Flows} flows and {v.Ports} pods' ports of {v.Bridge}, compared with the journal at event #{v.Ordering}";
         output.Write(v.Differences.IsEmpty ? $"no difference in {compared}\n" : $"{v.Differences.Length} {(v.Differences.Length == 1 ? "difference" : "differences")} in {compared}\n");
-        if (v.PodsNotSeen > 0)
-            output.Write($"not compared: addresses in {v.PodsNotSeen} pods, whose namespaces can't be reached from here\n");
+        if (v.SkippedPods > 0)
+            output.Write($"not compared: addresses in {v.SkippedPods} pods, whose namespaces can't be reached from here\n");
     }
 }

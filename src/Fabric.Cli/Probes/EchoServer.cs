@@ -12,7 +12,7 @@ internal sealed class EchoServer : IDisposable
     /// <returns>Why the port can't be opened; null if it is open.</returns>
     public string? TryListen(Listener listener, string token)
     {
-        var address = listener.Address?.ToNet() ?? (Socket.OSSupportsIPv6 ? IPAddress.IPv6Any : IPAddress.Any);
+        var address = listener.Address?.ToIPAddress() ?? (Socket.OSSupportsIPv6 ? IPAddress.IPv6Any : IPAddress.Any);
         // .NET sets SO_REUSEADDR only if it is told that the protocol is TCP. Without it, the agent couldn't open the port for a minute afterwards.
         var (type, protocol) = listener.IsUdp ? (SocketType.Dgram, ProtocolType.Udp) : (SocketType.Stream, ProtocolType.Tcp);
         var socket = new Socket(address.AddressFamily, type, protocol);

@@ -85,7 +85,7 @@ internal sealed class ProbeClient(string token, TimeSpan timeout)
     private async Task<string?> ConnectAsync(Probe probe, CancellationToken cancellationToken)
     {
         using var client = new TcpClient(probe.Address.NetFamily);
-        await client.ConnectAsync(probe.Address.ToNet(), probe.Port, cancellationToken);
+        await client.ConnectAsync(probe.Address.ToIPAddress(), probe.Port, cancellationToken);
         var reply = new byte[_token.Length];
         await client.GetStream().ReadExactlyAsync(reply, cancellationToken);
         return reply.SequenceEqual(_token) ? null : "another server replied";
@@ -106,7 +106,7 @@ internal sealed class ProbeClient(string token, TimeSpan timeout)
             var (level, option) = probe.Address.IsV6 ? (SocketOptionLevel.IPv6, Ipv6MtuDiscover) : (SocketOptionLevel.IP, IpMtuDiscover);
             socket.SetRawSocketOption((int)level, option, BitConverter.GetBytes(MtuDiscoverProbe));
         }
-        await socket.ConnectAsync(probe.Address.ToNet(), probe.Port, cancellationToken);
+        await socket.ConnectAsync(probe.Address.ToIPAddress(), probe.Port, cancellationToken);
         // The kernel has learned the path MTU from the ICMP error of an earlier attempt.
         if (probe.FollowsPathMtu)
             probe = probe with { PacketBytes = Math.Min(probe.PacketBytes, PathMtuOf(socket)) };

@@ -13,7 +13,7 @@ internal static class ExplainQuery
     {
         var past = await history.StateAtAsync(moment, cancellationToken);
         var found = await new FlowFinder(history).FindAsync(query, past, cancellationToken);
-        return new ExplainFlowResult(input, found.Findings, found.Others, found.Remark, found.Drift, HistoricalResults.AsOf(history, past));
+        return new ExplainFlowResult(input, found.Findings, found.OmittedCount, found.Remark, found.Drift, HistoricalResults.AsOf(history, past));
     }
 
     /// <param name="input">A pod as NAMESPACE/NAME, a container's id, or the interface's name on the host.</param>

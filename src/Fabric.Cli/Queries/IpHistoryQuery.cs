@@ -23,7 +23,7 @@ internal static class IpHistoryQuery
     {
         var archived = await history.SearchAsync(archive => archive.FindAddressAsync(address, cancellationToken)) ?? [];
         var owners = history.Members.Members.Where(m => !m.IsFormer && m.PodCidrs.Any(cidr => cidr.Contains(address))).Select(m => m.Node).ToList();
-        var routed = owners.Count == 0 && File.Exists(localJournal) ? await FindRoutedAsync(address, localJournal, cancellationToken) : [];
+        var routed = owners.Count == 0 && File.Exists(localJournal) ? await FindRouteTargetsAsync(address, localJournal, cancellationToken) : [];
         if (archived.IsEmpty && routed.Count == 0)
             return null;
         var parts = await NodeQuery.ForEachAsync(archived.Union(owners).Union(routed), ReadNodeAsync, cancellationToken);
@@ -42,7 +42,7 @@ internal static class IpHistoryQuery
         }
     }
 
-    private static async Task<List<NodeName>> FindRoutedAsync(IpAddress address, string path, CancellationToken cancellationToken)
+    private static async Task<List<NodeName>> FindRouteTargetsAsync(IpAddress address, string path, CancellationToken cancellationToken)
     {
         await using var journal = await NodeHistory.OpenAsync(path, cancellationToken);
         var owners = await PrefixHistory.ReadAsync(journal, DateTimeOffset.MinValue, cancellationToken);
@@ -50,16 +50,16 @@ internal static class IpHistoryQuery
     }
 
     private static IpHistoryResult Merge(IpAddress address, IpHistoryResult[] parts) =>
-        new(address, [.. parts.SelectMany(part => part.Holders).OrderBy(holder => holder.From ?? holder.To)], parts[^1].AsOf);
+        new(address, [.. parts.SelectMany(part => part.Allocations).OrderBy(period => period.From ?? period.To)], parts[^1].AsOf);
 
     /// <param name="end">When the journal ended, which also ends the allocations of its remaining pods; null for the node's current journal.</param>
     private static async Task<IpHistoryResult> ReadAsync(IpAddress address, string path, DateTimeOffset? end, CancellationToken cancellationToken)
     {
         await using var journal = await NodeHistory.OpenAsync(path, cancellationToken);
         var last = await journal.StateAtAsync(at: null, cancellationToken);
-        var holders = (await new AddressHistory(journal).ListAllocationsAsync(address, cancellationToken))
-            .Select(holder => holder with { Node = last.State.Agent?.Node })
-            .Select(holder => holder.To is null && end is not null ? holder with { To = end, Why = "unknown: the node's history ends" } : holder);
-        return new IpHistoryResult(address, [.. holders], HistoricalResults.AsOf(journal, last.Moment));
+        var periods = (await new AddressHistory(journal).ListAllocationsAsync(address, cancellationToken))
+            .Select(period => period with { Node = last.State.Agent?.Node })
+            .Select(period => period.To is null && end is not null ? period with { To = end, ReleaseReason = "unknown: the node's history ends" } : period);
+        return new IpHistoryResult(address, [.. periods], HistoricalResults.AsOf(journal, last.Moment));
     }
 }

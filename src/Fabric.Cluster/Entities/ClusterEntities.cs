@@ -37,18 +37,18 @@ public sealed class ClusterEntities : IAsyncDisposable
     /// incarnations start again.
     /// </param>
     /// <param name="mayRetry">Called after a write conflict: whether this agent may retry the command. Null always retries.</param>
-    public ClusterEntities(EntityHost agentHost, string supervisor, IClusterStore store, string cluster, ClusterStreamSettings rules,
+    public ClusterEntities(EntityHost agentHost, string supervisor, IClusterStore store, string cluster, ClusterStreamSettings settings,
         NodeRef writer, long incarnation, Func<bool>? mayRetry = null)
     {
-        (_store, _cluster, _keepEvents, _mayRetry) = (store, cluster, rules.KeepEvents, mayRetry ?? (static () => true));
+        (_store, _cluster, _keepEvents, _mayRetry) = (store, cluster, settings.KeepEvents, mayRetry ?? (static () => true));
         var options = new HostOptions
         {
             Writer = $"{writer.Node}/{writer.Uid}",
             Incarnation = incarnation,
-            SnapshotEvery = rules.SnapshotEvery,
+            SnapshotEvery = settings.SnapshotEvery,
             MaxUnknownOutcomes = MaxUnknownOutcomes,
         };
-        _host = agentHost.StartSecondary(supervisor, rules.Catalog, options);
+        _host = agentHost.StartSecondary(supervisor, settings.Catalog, options);
         // The leader need not read before each command, because it watches the streams.
         _refreshFirst = supervisor != Singletons;
         Membership = new(_host, Fabric.Cluster.Membership.Id(cluster), _refreshFirst, new Membership().Initial);

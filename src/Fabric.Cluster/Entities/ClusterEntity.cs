@@ -41,11 +41,11 @@ public abstract class ClusterEntity
     {
         cancellationToken.ThrowIfCancellationRequested();
         IsUsed = true;
-        var answer = new TaskCompletionSource<AskResult>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var completion = new TaskCompletionSource<AskResult>(TaskCreationOptions.RunContinuationsAsynchronously);
         var context = new AskContext(CorrelationId.None, AskTimeout, null, objectRef) { RefreshFirst = catchUp };
-        var pendingAsk = Host.Ask(Id, command, context, result => answer.TrySetResult(result));
+        var pendingAsk = Host.Ask(Id, command, context, result => completion.TrySetResult(result));
         using var cancelled = cancellationToken.Register(() => pendingAsk.Cancel());
-        var result = await answer.Task;
+        var result = await completion.Task;
         cancellationToken.ThrowIfCancellationRequested();
         StallReason = result is AskResult.Unavailable { NeedsNewerVersion: true } stalled ? stalled.Reason : null;
         return result;

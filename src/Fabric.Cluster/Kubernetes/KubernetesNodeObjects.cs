@@ -16,7 +16,7 @@ public sealed class KubernetesNodeObjects(IKubernetesApi api, TimeProvider time,
     private readonly Informer<NodeObject, NodeObservation?> _nodes = new(
         api, NodeObject.Resource, ObjectQuery.All, n => Observe(n, log), time, log);
 
-    private readonly NodeNetworkMarker _marker = new(api, time, log);
+    private readonly AbsentAgentReporter _absenceReporter = new(api, time, log);
 
     private ImmutableSortedDictionary<ObjectKey, NodeObservation?>? _cachedObjects;
     private ImmutableSortedDictionary<NodeName, NodeObservation> _observations = ImmutableSortedDictionary<NodeName, NodeObservation>.Empty;
@@ -73,13 +73,13 @@ public sealed class KubernetesNodeObjects(IKubernetesApi api, TimeProvider time,
         return reported.ToImmutable();
     }
 
-    public void SetAbsentAgents(ImmutableSortedDictionary<NodeName, AbsentAgent> absent) => _marker.Absent = absent;
+    public void SetAbsentAgents(ImmutableSortedDictionary<NodeName, AbsentAgent> absent) => _absenceReporter.Absent = absent;
 
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         try
         {
-            await TaskGroup.RunAsync(token => [_nodes.RunAsync(token), _marker.RunAsync(token)], cancellationToken);
+            await TaskGroup.RunAsync(token => [_nodes.RunAsync(token), _absenceReporter.RunAsync(token)], cancellationToken);
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {

@@ -47,7 +47,7 @@ internal sealed class LeaseCleaner(LeaderTerm term, IClusterStore store, NodeLea
             if (unreachableFor < timeout)
                 next = MinDelay(next, timeout - unreachableFor);
             // A conflict means that the lease has changed, so it is evaluated again.
-            else if (await store.PutLeaseAsync(lease.Name, (record with { IsSilent = true }).Encode(), s_minDuration, lease.Version, cancellationToken)
+            else if (await store.PutLeaseAsync(lease.Name, (record with { IsUnreachable = true }).Encode(), s_minDuration, lease.Version, cancellationToken)
                 is LeaseOutcome.Unknown)
                 next = MinDelay(next, RetryAfter);
         }

@@ -36,12 +36,12 @@ internal static class ClusterUpgrade
     {
         var (oldLevel, newLevel) = (before.Members.GetValueOrDefault(changed)?.EventLevel, after.Members.GetValueOrDefault(changed)?.EventLevel);
         // Only a member that was at the minimum or is now below it can change it. This avoids scanning thousands of members for each event.
-        if (before.ReadByAll is { } common && (oldLevel == newLevel || (oldLevel != common.Level && !(newLevel < common.Level))))
+        if (before.CommonLevel is { } common && (oldLevel == newLevel || (oldLevel != common.Level && !(newLevel < common.Level))))
             return after;
         var level = after.Members.Values.Select(m => m.EventLevel).DefaultIfEmpty().Min();
-        return level == before.ReadByAll?.Level ? after : after with
+        return level == before.CommonLevel?.Level ? after : after with
         {
-            ReadByAll = level == 0 ? null : new CommonFormatLevel(level, at),
+            CommonLevel = level == 0 ? null : new CommonFormatLevel(level, at),
             IsNew = before.Members.IsEmpty && before.Former.IsEmpty,
         };
     }

@@ -92,8 +92,8 @@ internal static class MemberRemoval
 
     private static Decision RejectUnknownNode(State state, NodeName node, string? uid)
     {
-        var known = state.Members.IsEmpty ? "there is none" : Abbreviate([.. state.Members.Keys.Select(n => n.Value)]);
+        var memberNames = state.Members.IsEmpty ? "there is none" : Abbreviate([.. state.Members.Keys.Select(n => n.Value)]);
         return Decision.Reject(RejectionCode.UnknownNode,
-            $"the cluster has no node {node}{(uid is null ? "" : $" with uid {uid}")}; its members: {known}");
+            $"the cluster has no node {node}{(uid is null ? "" : $" with uid {uid}")}; its members: {memberNames}");
     }
 }

@@ -50,7 +50,7 @@ internal static class MemberTransitions
     {
         foreach (var node in events.Cast<MembershipEvent>().Select(e => e.Node).Distinct())
         {
-            foreach (var uid in byUid.Where(h => h.Value.Node == node).Select(h => h.Key).ToList())
+            foreach (var uid in byUid.Where(entry => entry.Value.Node == node).Select(entry => entry.Key).ToList())
                 byUid.Remove(uid);
             if (state.Members.TryGetValue(node, out var member))
                 byUid[member.Uid] = member;
@@ -128,7 +128,7 @@ internal static class MemberTransitions
                 state == MemberState.Joining ? "its lease is held" : "its lease is renewed again", at),
             MemberState.Leaving => new MembershipEvent.MemberLeaving(lease.Node, lease.Incarnation, "it is drained", at),
             _ => new MembershipEvent.MemberUnreachable(lease.Node, lease.Incarnation,
-                lease.IsSilent ? "its agent does not answer the others" : "its lease has not been renewed in time", at),
+                lease.IsUnreachable ? "its agent does not answer the others" : "its lease has not been renewed in time", at),
         });
     }
 

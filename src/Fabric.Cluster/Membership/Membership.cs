@@ -103,9 +103,9 @@ public sealed class Membership : IReplicatedEntity<Membership.State>
 
         /// <summary>The highest level that all members read. Null without members, and after a snapshot of the first releases until a member changes.</summary>
         [JsonPropertyName("readByAll")]
-        public CommonFormatLevel? ReadByAll { get; init; }
+        public CommonFormatLevel? CommonLevel { get; init; }
 
-        /// <summary>Whether <see cref="ReadByAll"/> is still the level of the cluster's first member, so that no upgrade has changed it.</summary>
+        /// <summary>Whether <see cref="CommonLevel"/> is still the level of the cluster's first member, so that no upgrade has changed it.</summary>
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
         public bool IsNew { get; init; }
 
@@ -134,7 +134,7 @@ public sealed class Membership : IReplicatedEntity<Membership.State>
     public Decision Decide(State state, ICommand command, DateTimeOffset at) => command switch
     {
         Command.Observe observe => MemberTransitions.Observe(this, state, observe.Leases, at),
-        Command.RecordLeader lead when state.Singleton is { } now && now.NodeUid == lead.Node.Uid && now.Incarnation == lead.Incarnation =>
+        Command.RecordLeader lead when state.Singleton is { } leader && leader.NodeUid == lead.Node.Uid && leader.Incarnation == lead.Incarnation =>
             Decision.AcceptAndReply(new Reply.Done()),
         Command.RecordLeader lead => Decision.AcceptAndReply(
             new Reply.Done(), new MembershipEvent.SingletonMoved(lead.Node.Node, lead.Node.Uid, lead.Incarnation, at)),

@@ -33,19 +33,21 @@ internal sealed class MembershipController(LeaderTerm term, SingletonLeaseRecord
     public async Task<TimeSpan?> FinalizeUpgradeAsync(CancellationToken cancellationToken)
     {
         var members = term.Members;
-        if (term.Settings.FinalizeAfter is not { } after || members.ReadByAll is not { } reached || reached.Level <= members.EventLevel)
+        if (term.Settings.FinalizeAfter is not { } after || members.CommonLevel is not { } common || common.Level <= members.EventLevel)
             return null;
-        if (_commonLevel?.Level != reached)
-            _commonLevel = (reached, term.Time.GetTimestamp());
-        var (wallElapsed, termElapsed) = (term.Time.GetUtcNow() - reached.Since, term.Time.GetElapsedTime(_commonLevel.Value.Since));
-        var isNeeded = members.IsNew && term.NeedsNewestFormat;
-        if (!isNeeded && after - (wallElapsed > termElapsed ? wallElapsed : termElapsed) is var left && left > TimeSpan.Zero)
+        if (_commonLevel?.Level != common)
+            _commonLevel = (common, term.Time.GetTimestamp());
+        var (wallElapsed, termElapsed) = (term.Time.GetUtcNow() - common.Since, term.Time.GetElapsedTime(_commonLevel.Value.Since));
+        var skipsWait = members.IsNew && term.NeedsNewestFormat;
+        if (!skipsWait && after - (wallElapsed > termElapsed ? wallElapsed : termElapsed) is var left && left > TimeSpan.Zero)
             return left;
         // An unreachable member may come back with the previous release.
-        if (members.UpgradeBlockers(reached.Level).Any())
+        if (members.UpgradeBlockers(common.Level).Any())
             return null;
-        var reason = isNeeded ? "the cluster is new, and uses a feature that needs this format" : $"all nodes have run its release for {after.TotalHours:0.##} h";
-        var finalize = new Membership.Command.FinalizeUpgrade(self.Node, reached.Level, reason);
+        var reason = skipsWait
+            ? "the cluster is new, and uses a feature that needs this format"
+            : $"all nodes have run its release for {after.TotalHours:0.##} h";
+        var finalize = new Membership.Command.FinalizeUpgrade(self.Node, common.Level, reason);
         return term.RetryIfFailed(await term.Entities.Membership.AskAsync(finalize, cancellationToken));
     }
 

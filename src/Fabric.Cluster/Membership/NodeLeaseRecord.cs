@@ -26,7 +26,7 @@ public sealed record NodeLeaseRecord(
     /// <summary>Set by the leader when it shortens the lease of an agent that is unreachable in the Akka cluster. The next renewal clears it.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     [JsonPropertyName("isSilent")]
-    public bool IsSilent { get; init; }
+    public bool IsUnreachable { get; init; }
 
     /// <summary>The node's network interfaces; null: its agent is of a release that does not publish them.</summary>
     public ImmutableArray<NodeInterface>? Interfaces { get; init; }

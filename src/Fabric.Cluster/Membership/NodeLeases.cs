@@ -14,8 +14,8 @@ internal sealed class NodeLeases(LeaseObserver observer)
         _decoded = new(leases.Length, StringComparer.Ordinal);
         foreach (var (lease, _) in leases)
         {
-            var isKnown = before.TryGetValue(lease.Name, out var known) && known.Value.Span.SequenceEqual(lease.Value.Span);
-            _decoded[lease.Name] = (lease.Value, isKnown ? known.Record : NodeLeaseRecord.TryDecode(lease.Value.Span));
+            var isCached = before.TryGetValue(lease.Name, out var cached) && cached.Value.Span.SequenceEqual(lease.Value.Span);
+            _decoded[lease.Name] = (lease.Value, isCached ? cached.Record : NodeLeaseRecord.TryDecode(lease.Value.Span));
         }
         return [.. leases.Select(observed => (observed.Lease, observed.Liveness, _decoded[observed.Lease.Name].Record))];
     }

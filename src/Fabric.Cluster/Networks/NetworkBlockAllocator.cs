@@ -11,7 +11,7 @@ internal static class NetworkBlockAllocator
     public static Decision Allocate(Network network, Command.AllocateBlocks request)
     {
         var (node, space) = (request.Node, SpaceOf(network));
-        var allocated = network.Holdings.GetValueOrDefault(node.Uid)?.Blocks ?? [];
+        var allocated = network.Allocations.GetValueOrDefault(node.Uid)?.Blocks ?? [];
         var blocks = allocated.AddRange(request.InUse.Where(block => space.IsFreeFor(node.Uid, block)));
         foreach (var isV6 in network.Subnets.Select(subnet => subnet.Cidr.IsV6).Order())
         {
@@ -32,7 +32,7 @@ internal static class NetworkBlockAllocator
 
     public static Decision Release(Network? network, Command.ReleaseNodeBlocks request, DateTimeOffset at)
     {
-        if (network?.Holdings.GetValueOrDefault(request.Node.Uid) is not { } allocated)
+        if (network?.Allocations.GetValueOrDefault(request.Node.Uid) is not { } allocated)
             return Done([]);
         ImmutableArray<Cidr> blocks = [.. allocated.Blocks.Intersect(request.Blocks ?? allocated.Blocks)];
         return Done(blocks.IsEmpty ? [] : [new VirtualNetworkEvent.BlocksReleased(network.Name, allocated.Node, allocated.Uid, blocks, request.Reason, at)]);
@@ -53,6 +53,6 @@ internal static class NetworkBlockAllocator
     }
 
     private static AddressSpace SpaceOf(Network network) => new(
-        network.Subnets, network.Holdings.Values.SelectMany(allocated => allocated.Blocks, (allocated, block) => (block, allocated.Node)),
+        network.Subnets, network.Allocations.Values.SelectMany(allocated => allocated.Blocks, (allocated, block) => (block, allocated.Node)),
         network.Quarantined, network.Claims.Keys);
 }

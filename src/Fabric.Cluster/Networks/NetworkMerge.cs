@@ -12,7 +12,7 @@ internal static class NetworkMerge
             : $"VNI {kept.Vni} was assigned to network {kept.Name} and to network {lost.Name}; {kept.Name} keeps it: recreate {lost.Name} and its pods");
         foreach (var network in networks.Values)
         {
-            var empty = network with { Holdings = network.Holdings.Clear(), Quarantined = network.Quarantined.Clear(), Claims = network.Claims.Clear() };
+            var empty = network with { Allocations = network.Allocations.Clear(), Quarantined = network.Quarantined.Clear(), Claims = network.Claims.Clear() };
             networks = networks.SetItem(network.Name, Merge(merge.Select(s => Find(s, network.Name) is { } found && IsSame(found, network) ? found : empty)));
             if (Find(merge.Stored, network.Name) is { } other && !IsSame(other, network) && other != Find(merge.Base, network.Name) && !other.Nodes().IsEmpty)
             {
@@ -31,7 +31,7 @@ internal static class NetworkMerge
     private static Network Merge(StateMerge<Network> merge)
     {
         var name = merge.Replica.Name;
-        var allocations = merge.MergeEntries(n => n.Holdings, allocation => [.. allocation.Blocks],
+        var allocations = merge.MergeEntries(n => n.Allocations, allocation => [.. allocation.Blocks],
             (kept, lost) => Conflict(string.Join(", ", kept.Blocks.Intersect(lost.Blocks)), kept.Node, lost.Node));
         var claims = merge.MergeEntries(n => n.Claims);
         foreach (var (address, claim) in claims)
@@ -48,7 +48,7 @@ internal static class NetworkMerge
         }
 
         var quarantined = merge.MergeEntries(n => n.Quarantined).RemoveRange(allocations.Values.SelectMany(h => h.Blocks));
-        return merge.Replica with { Holdings = allocations, Claims = claims, Quarantined = quarantined };
+        return merge.Replica with { Allocations = allocations, Claims = claims, Quarantined = quarantined };
 
         string Conflict(string addresses, NodeName kept, NodeName lost) =>
             $"{addresses} of network {name} was assigned to node {kept} and to node {lost}; {kept} keeps it: recreate the network's pods on {lost}";

@@ -107,7 +107,7 @@ public sealed class VirtualNetworkController(LeaderTerm term, INetworkObjects? s
         foreach (var removed in _networks.State.Deleted)
         {
             var retryDelay = await SyncNetworkAsync(removed.Network, removed.Vni, _ => [], cancellationToken)
-                ?? term.RetryIfFailed(await _networks.AskAsync(new VirtualNetworks.Command.Forget(removed), cancellationToken));
+                ?? term.RetryIfFailed(await _networks.AskAsync(new VirtualNetworks.Command.Purge(removed), cancellationToken));
             if (retryDelay is null)
                 term.Entities.EvictMesh(VtepMesh.Id(removed.Network, removed.Vni));
             next = MinDelay(next, retryDelay);

@@ -75,7 +75,7 @@ public sealed class VirtualNetworks : IReplicatedEntity<VirtualNetworks.State>
         public sealed record EndQuarantine(ImmutableSortedDictionary<QuarantinedBlock, BlockRelease> Expired) : Command;
 
         /// <summary>Forgets a deleted network, because its mesh is empty.</summary>
-        public sealed record Forget(DeletedNetwork Network) : Command;
+        public sealed record Purge(DeletedNetwork Network) : Command;
     }
 
     public abstract record Reply : IReply
@@ -111,7 +111,7 @@ public sealed class VirtualNetworks : IReplicatedEntity<VirtualNetworks.State>
             other is null ? 1 : Vni.CompareTo(other.Vni) is not 0 and var order ? order : Network.CompareTo(other.Network);
     }
 
-    /// <param name="Holdings">The nodes' block allocations, by node uid.</param>
+    /// <param name="Allocations">The nodes' block allocations, by node uid.</param>
     /// <param name="Quarantined">
     /// Quarantined blocks: released ones, and the claimed addresses of removed nodes as single-address blocks. An entry is removed when it is assigned
     /// again or its quarantine ends.
@@ -120,13 +120,13 @@ public sealed class VirtualNetworks : IReplicatedEntity<VirtualNetworks.State>
         NetworkName Name,
         Vni Vni,
         ImmutableArray<NetworkSubnet> Subnets,
-        ImmutableSortedDictionary<string, NodeAllocation> Holdings,
+        ImmutableSortedDictionary<string, NodeAllocation> Allocations,
         [property: JsonPropertyName("resting")] ImmutableSortedDictionary<Cidr, BlockRelease> Quarantined,
         ImmutableSortedDictionary<IpAddress, Claim> Claims)
     {
         // Restores the ordinal comparer after deserialization. A culture-dependent order could differ between nodes.
         [JsonPropertyName("holdings")]
-        public ImmutableSortedDictionary<string, NodeAllocation> Holdings { get; init; } = Holdings.WithComparers(StringComparer.Ordinal);
+        public ImmutableSortedDictionary<string, NodeAllocation> Allocations { get; init; } = Allocations.WithComparers(StringComparer.Ordinal);
 
         /// <summary>Whether the cluster's router connects this network to all other routed networks.</summary>
         public bool IsRouted { get; init; }
@@ -137,14 +137,14 @@ public sealed class VirtualNetworks : IReplicatedEntity<VirtualNetworks.State>
         /// <summary>The CIDRs that are forwarded to a node: its blocks and its claimed addresses. Empty if the node is not in the network.</summary>
         public ImmutableArray<Cidr> CidrsOf(string uid) =>
         [
-            .. Holdings.TryGetValue(uid, out var allocation) ? allocation.Blocks : [],
+            .. Allocations.TryGetValue(uid, out var allocation) ? allocation.Blocks : [],
             .. Claims.Where(c => c.Value.Uid == uid).Select(c => HostCidr(c.Key)),
         ];
 
         /// <summary>Describes the network's immutable settings.</summary>
         public string Describe() => $"VNI {Vni} and {string.Join("; ", Subnets)}{(IsRouted ? ", routed" : "")}";
 
-        public ImmutableSortedSet<NodeName> Nodes() => [.. Holdings.Values.Select(h => h.Node), .. Claims.Values.Select(c => c.Node)];
+        public ImmutableSortedSet<NodeName> Nodes() => [.. Allocations.Values.Select(allocation => allocation.Node), .. Claims.Values.Select(c => c.Node)];
     }
 
     /// <param name="LastVni">The highest automatically assigned VNI; 0 before the first.</param>
@@ -195,8 +195,8 @@ public sealed class VirtualNetworks : IReplicatedEntity<VirtualNetworks.State>
             : []),
         Command.FreeNodes free => Free(state, free, at),
         Command.EndQuarantine end => EndQuarantine(state, end),
-        Command.Forget forget => Done(state.Deleted.Contains(forget.Network)
-            ? [new VirtualNetworkEvent.NetworkPurged(forget.Network.Network, forget.Network.Vni)]
+        Command.Purge purge => Done(state.Deleted.Contains(purge.Network)
+            ? [new VirtualNetworkEvent.NetworkPurged(purge.Network.Network, purge.Network.Vni)]
             : []),
         _ => throw new UnreachableException(command.ToString()),
     };
@@ -220,14 +220,14 @@ public sealed class VirtualNetworks : IReplicatedEntity<VirtualNetworks.State>
         VirtualNetworkEvent.NetworkPurged x => state with { Deleted = state.Deleted.Remove(new DeletedNetwork(x.Network, x.Vni)) },
         VirtualNetworkEvent.BlocksAllocated x => UpdateNetwork(state, x, n => n with
         {
-            Holdings = n.Holdings.SetItem(x.NodeUid, new NodeAllocation(x.Node, x.NodeUid, x.Blocks)),
+            Allocations = n.Allocations.SetItem(x.NodeUid, new NodeAllocation(x.Node, x.NodeUid, x.Blocks)),
             Quarantined = n.Quarantined.RemoveRange(x.Blocks),
         }),
         VirtualNetworkEvent.BlocksReleased x => UpdateNetwork(state, x, n => n with
         {
-            Holdings = n.Holdings.GetValueOrDefault(x.NodeUid)?.Blocks.RemoveRange(x.Blocks) is [_, ..] left
-                ? n.Holdings.SetItem(x.NodeUid, new NodeAllocation(x.Node, x.NodeUid, left))
-                : n.Holdings.Remove(x.NodeUid),
+            Allocations = n.Allocations.GetValueOrDefault(x.NodeUid)?.Blocks.RemoveRange(x.Blocks) is [_, ..] left
+                ? n.Allocations.SetItem(x.NodeUid, new NodeAllocation(x.Node, x.NodeUid, left))
+                : n.Allocations.Remove(x.NodeUid),
             Quarantined = n.Quarantined.SetItems(x.Blocks.Select(b => KeyValuePair.Create(b, new BlockRelease(x.At, x.NodeUid)))),
         }),
         VirtualNetworkEvent.BlockQuarantineEnded x => UpdateNetwork(state, x, n => n with { Quarantined = n.Quarantined.RemoveRange(x.Blocks) }),
@@ -239,7 +239,7 @@ public sealed class VirtualNetworks : IReplicatedEntity<VirtualNetworks.State>
         VirtualNetworkEvent.ClaimReleased x => UpdateNetwork(state, x, n => n with
         {
             Claims = n.Claims.Remove(x.Address),
-            Quarantined = x.RestsSince is { } since ? n.Quarantined.SetItem(HostCidr(x.Address), new BlockRelease(since, x.NodeUid)) : n.Quarantined,
+            Quarantined = x.QuarantinedSince is { } since ? n.Quarantined.SetItem(HostCidr(x.Address), new BlockRelease(since, x.NodeUid)) : n.Quarantined,
         }),
         _ => throw new UnreachableException(e.ToString()),
     };
@@ -280,11 +280,11 @@ public sealed class VirtualNetworks : IReplicatedEntity<VirtualNetworks.State>
         var events = ImmutableArray.CreateBuilder<IEvent>();
         foreach (var network in state.Networks.Values)
         {
-            events.AddRange(network.Holdings.Values.Where(h => removedUids.Contains(h.Uid)).Select(h =>
-                new VirtualNetworkEvent.BlocksReleased(network.Name, h.Node, h.Uid, h.Blocks, free.Reason, at)));
+            events.AddRange(network.Allocations.Values.Where(allocation => removedUids.Contains(allocation.Uid)).Select(allocation =>
+                new VirtualNetworkEvent.BlocksReleased(network.Name, allocation.Node, allocation.Uid, allocation.Blocks, free.Reason, at)));
             events.AddRange(network.Claims.Where(c => removedUids.Contains(c.Value.Uid)).Select(c =>
                 new VirtualNetworkEvent.ClaimReleased(
-                    network.Name, c.Key, c.Value.Node, c.Value.Uid, c.Value.Attachment, free.Reason, RestsSince: at)));
+                    network.Name, c.Key, c.Value.Node, c.Value.Uid, c.Value.Attachment, free.Reason, QuarantinedSince: at)));
         }
         // Events that do not fit into one commit are written when the command is repeated.
         return Done([.. events.Take(PodCidr.MaxEventsPerCommit)]);

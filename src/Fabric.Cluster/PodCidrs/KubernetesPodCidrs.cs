@@ -33,11 +33,11 @@ internal static class KubernetesPodCidrs
                 continue;
             }
             // A reinstalled machine has another uid, but Kubernetes gives its Node object the blocks of the earlier uid.
-            var predecessors = byNode[node.Node].Concat(added.Where(h => h.Node == node.Node))
-                .Where(h => h.Uid != node.Uid && h.Cidrs.Any(cidr => owners.GetValueOrDefault(cidr) == h))
-                .OrderBy(h => h.Cidrs.Min()).ToList();
+            var predecessors = byNode[node.Node].Concat(added.Where(entry => entry.Node == node.Node))
+                .Where(entry => entry.Uid != node.Uid && entry.Cidrs.Any(cidr => owners.GetValueOrDefault(cidr) == entry))
+                .OrderBy(entry => entry.Cidrs.Min()).ToList();
             var conflicts = cidrs.SelectMany(cidr => Overlapping(assignedCidrs, cidr)).Select(cidr => KeyValuePair.Create(cidr, owners[cidr]))
-                .Where(h => h.Value.Uid != node.Uid && !predecessors.Contains(h.Value)).ToList();
+                .Where(entry => entry.Value.Uid != node.Uid && !predecessors.Contains(entry.Value)).ToList();
             if (conflicts is [var other, ..])
             {
                 refused.Add((node.Node, $"{string.Join(", ", cidrs)} overlaps {other.Key}, which node {other.Value.Node} still holds; "

@@ -96,13 +96,13 @@ public sealed class PodCidr : IReplicatedEntity<PodCidr.State>
 
     /// <param name="Assigned">By node uid.</param>
     /// <param name="Quarantined">Released blocks, each kept until it is assigned again.</param>
-    /// <param name="LowIsV6">The families that were reported as running low and still are; true stands for IPv6.</param>
+    /// <param name="FamiliesRunningLow">The families that were reported as running low and still are; true stands for IPv6.</param>
     public sealed record State(
         string? Source,
         ImmutableSortedSet<ClusterCidr> ClusterCidrs,
         ImmutableSortedDictionary<string, Assignment> Assigned,
         [property: JsonPropertyName("resting")] ImmutableSortedDictionary<Cidr, QuarantineEntry> Quarantined,
-        [property: JsonPropertyName("lowIsV6")] ImmutableSortedSet<bool> LowIsV6)
+        [property: JsonPropertyName("lowIsV6")] ImmutableSortedSet<bool> FamiliesRunningLow)
     {
         // Restores the ordinal comparer after deserialization. A culture-dependent order could differ between nodes.
         public ImmutableSortedDictionary<string, Assignment> Assigned { get; init; } =
@@ -154,7 +154,7 @@ public sealed class PodCidr : IReplicatedEntity<PodCidr.State>
             Assigned = state.Assigned.Remove(freed.NodeUid),
             Quarantined = state.Quarantined.SetItems(freed.Cidrs.Select(c => KeyValuePair.Create(c, new QuarantineEntry(freed.At, freed.NodeUid)))),
         }),
-        PodCidrEvent.PodCidrRunningLow low => state with { LowIsV6 = state.LowIsV6.Add(low.IsV6) },
+        PodCidrEvent.PodCidrRunningLow low => state with { FamiliesRunningLow = state.FamiliesRunningLow.Add(low.IsV6) },
         _ => throw new UnreachableException(e.ToString()),
     };
 
@@ -204,10 +204,10 @@ public sealed class PodCidr : IReplicatedEntity<PodCidr.State>
         ImmutableArray<IEvent> events =
         [
             .. assigned.Take(MaxEventsPerCommit)
-                .Select(h => new PodCidrEvent.PodCidrFreed(h.Node, h.Uid, h.Cidrs, free.Reason, at)),
+                .Select(assignment => new PodCidrEvent.PodCidrFreed(assignment.Node, assignment.Uid, assignment.Cidrs, free.Reason, at)),
         ];
         return new Decision.Accepted(events, new Reply.Freed(
-            assigned.Count <= MaxEventsPerCommit, [.. assigned.Take(MaxEventsPerCommit).SelectMany(h => h.Cidrs)]));
+            assigned.Count <= MaxEventsPerCommit, [.. assigned.Take(MaxEventsPerCommit).SelectMany(assignment => assignment.Cidrs)]));
     }
 
     private static string? ValidateRange(ImmutableSortedSet<ClusterCidr> ranges, ClusterCidr range) =>

@@ -18,7 +18,7 @@ internal static class PodCidrAllocator
         var shortage = state.ClusterCidrs.IsEmpty ? "no cluster CIDR is configured" : null;
         foreach (var node in command.Nodes.OrderBy(n => n.Node).ThenBy(n => n.Uid, StringComparer.Ordinal))
         {
-            var held = state.Assigned.GetValueOrDefault(node.Uid);
+            var existing = state.Assigned.GetValueOrDefault(node.Uid);
             if (!seenUids.Add(node.Uid))
             {
                 waiting.Add(node.Node);
@@ -27,10 +27,10 @@ internal static class PodCidrAllocator
             }
             if (events.Count == MaxEventsPerCommit)
                 return new Decision.Accepted(events.ToImmutable(), new Reply.Assigned(false, waiting.ToImmutable(), shortage));
-            var cidrs = blocks.AllocateMissing(held?.Cidrs ?? [], node);
+            var cidrs = blocks.AllocateMissing(existing?.Cidrs ?? [], node);
             if (cidrs.IsEmpty)
                 waiting.Add(node.Node);
-            else if (held is null || held.Node != node.Node || !held.Cidrs.SequenceEqual(cidrs))
+            else if (existing is null || existing.Node != node.Node || !existing.Cidrs.SequenceEqual(cidrs))
                 events.Add(new PodCidrEvent.PodCidrAssigned(node.Node, node.Uid, cidrs));
         }
         var reason = waiting.Count == 0 ? null : shortage ?? blocks.DescribeExhaustion();
@@ -47,11 +47,11 @@ internal static class PodCidrAllocator
             .Select(e => KeyValuePair.Create(e.NodeUid, new Assignment(e.Node, e.NodeUid, e.Cidrs))));
         foreach (var isV6 in state.ClusterCidrs.Select(c => c.Cidr.IsV6).Distinct().Order().ToList())
         {
-            var (held, blocks) = Usage(state.ClusterCidrs, after, isV6);
-            if (IsLow(held, blocks) && !state.LowIsV6.Contains(isV6))
+            var (used, blocks) = Usage(state.ClusterCidrs, after, isV6);
+            if (IsLow(used, blocks) && !state.FamiliesRunningLow.Contains(isV6))
             {
                 yield return new PodCidrEvent.PodCidrRunningLow(
-                    isV6, [.. state.ClusterCidrs.Where(c => c.Cidr.IsV6 == isV6).Select(c => c.Cidr)], held, blocks);
+                    isV6, [.. state.ClusterCidrs.Where(c => c.Cidr.IsV6 == isV6).Select(c => c.Cidr)], used, blocks);
             }
         }
     }
@@ -59,7 +59,8 @@ internal static class PodCidrAllocator
     /// <summary>Clears the warning of each family that no longer runs low.</summary>
     public static State ClearLowWarnings(State state) => state with
     {
-        LowIsV6 = [.. state.LowIsV6.Where(v6 => Usage(state.ClusterCidrs, state.Assigned, v6) is var (held, blocks) && IsLow(held, blocks))],
+        FamiliesRunningLow =
+            [.. state.FamiliesRunningLow.Where(v6 => Usage(state.ClusterCidrs, state.Assigned, v6) is var (used, blocks) && IsLow(used, blocks))],
     };
 
     private static (long Used, long Blocks) Usage(
@@ -67,7 +68,7 @@ internal static class PodCidrAllocator
         assigned.Values.Sum(a => a.Cidrs.Count(c => c.IsV6 == isV6)),
         ranges.Where(r => r.Cidr.IsV6 == isV6).Sum(r => (long)r.Blocks));
 
-    private static bool IsLow(long held, long blocks) => held * 100 >= blocks * UsageWarningPercent;
+    private static bool IsLow(long used, long blocks) => used * 100 >= blocks * UsageWarningPercent;
 
     private static string Names(ImmutableArray<NodeName>.Builder nodes)
     {
@@ -111,15 +112,15 @@ internal static class PodCidrAllocator
         /// Returns the node's blocks, plus one for each missing family. A new node gets all families or none: otherwise pods would start with only one of
         /// their addresses, and never get the other.
         /// </summary>
-        public ImmutableArray<Cidr> AllocateMissing(ImmutableArray<Cidr> held, NodeRef node)
+        public ImmutableArray<Cidr> AllocateMissing(ImmutableArray<Cidr> current, NodeRef node)
         {
-            var missing = _families.Where(v6 => !held.Any(c => c.IsV6 == v6)).ToList();
+            var missing = _families.Where(v6 => !current.Any(c => c.IsV6 == v6)).ToList();
             var found = missing.Select(v6 => Reserved(node.Node, v6) ?? PreviousBlock(node.Uid, v6) ?? LowestFreeBlock(v6)).ToList();
-            if (found.Count == 0 && held.IsEmpty || found.Contains(null))
-                return held;
+            if (found.Count == 0 && current.IsEmpty || found.Contains(null))
+                return current;
             _taken.UnionWith(found.Select(c => c!.Value));
             _allocated.UnionWith(found.Select(c => c!.Value));
-            return [.. held.Concat(found.Select(c => c!.Value)).Order()];
+            return [.. current.Concat(found.Select(c => c!.Value)).Order()];
         }
 
         public string DescribeExhaustion()

@@ -23,11 +23,11 @@ internal sealed class PodCidrController(LeaderTerm term)
             .GroupBy(f => f.Reason).ToList())
         {
             var free = new PodCidr.Command.Free([.. removed.Select(f => f.Ref)], removed.Key);
-            AskResult answer;
+            AskResult result;
             do
-                answer = await _podCidr.AskAsync(free, cancellationToken);
-            while (answer is AskResult.Replied { Reply: PodCidr.Reply.Freed { Complete: false } });
-            if (term.RetryIfFailed(answer) is { } retry)
+                result = await _podCidr.AskAsync(free, cancellationToken);
+            while (result is AskResult.Replied { Reply: PodCidr.Reply.Freed { Complete: false } });
+            if (term.RetryIfFailed(result) is { } retry)
                 return retry;
         }
         return null;

@@ -23,6 +23,7 @@ internal static class PodCidrMerge
         }
 
         var quarantined = merge.MergeEntries(s => s.Quarantined).RemoveRange(assigned.Values.SelectMany(assignment => assignment.Cidrs));
-        return PodCidrAllocator.ClearLowWarnings(new PodCidr.State(source, ranges, assigned, quarantined, replica.LowIsV6.Union(stored.LowIsV6)));
+        return PodCidrAllocator.ClearLowWarnings(
+            new PodCidr.State(source, ranges, assigned, quarantined, replica.FamiliesRunningLow.Union(stored.FamiliesRunningLow)));
     }
 }

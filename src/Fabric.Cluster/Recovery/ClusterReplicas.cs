@@ -10,7 +10,7 @@ namespace Fabric.Cluster;
 public sealed class ClusterReplicas(IClusterStore store, ICheckpointStore checkpoints, ReplicaSettings settings, TimeProvider time, CancellationToken lifetime)
 {
     /// <summary>How long writes pause after a rebuild, so that other streams can be rebuilt, and nodes with newer replicas can merge them.</summary>
-    private static readonly TimeSpan SettleTime = TimeSpan.FromSeconds(8);
+    private static readonly TimeSpan PauseAfterRebuild = TimeSpan.FromSeconds(8);
 
     /// <summary>A rebuild older than this does not pause writes, for example when an agent starts long after it.</summary>
     private static readonly TimeSpan MaxRebuildAge = TimeSpan.FromMinutes(1);
@@ -44,7 +44,7 @@ public sealed class ClusterReplicas(IClusterStore store, ICheckpointStore checkp
     internal UnreplicatedMeshAuditor UnreplicatedMeshAuditor { get; } = new(store, settings, time);
 
     /// <summary>Why this node must not append now; null if it may.</summary>
-    internal string? WritePauseReason => DataLoss ?? (IsSettling ? "the cluster store was just rebuilt; writes resume in a few seconds" : null);
+    internal string? WritePauseReason => DataLoss ?? (IsPausedAfterRebuild ? "the cluster store was just rebuilt; writes resume in a few seconds" : null);
 
     /// <summary>Staggers rebuilds, so that the number of nodes that try doubles each second. Even the first waits, as a deletion may be in progress.</summary>
     internal TimeSpan RebuildDelay => TimeSpan.FromSeconds(1 + Math.Log2(1 + Rank));
@@ -52,7 +52,7 @@ public sealed class ClusterReplicas(IClusterStore store, ICheckpointStore checkp
     /// <summary>This node's position among the members, ordered by name.</summary>
     private int Rank => Members?.State?.Members.Keys.Count(n => n.CompareTo(settings.Node.Node) < 0) ?? 0;
 
-    private bool IsSettling => _rebuiltAt is { } at && time.GetElapsedTime(at) < SettleTime;
+    private bool IsPausedAfterRebuild => _rebuiltAt is { } at && time.GetElapsedTime(at) < PauseAfterRebuild;
 
     private StreamReplica<Membership.State>? Members => _replicas.Values.OfType<StreamReplica<Membership.State>>().FirstOrDefault();
 
@@ -104,7 +104,7 @@ public sealed class ClusterReplicas(IClusterStore store, ICheckpointStore checkp
         Rebuilds = Rebuilds.SetItem(stream, rebuilt);
         if (time.GetUtcNow() - rebuilt.At >= MaxRebuildAge)
             return;
-        if (!IsSettling)
+        if (!IsPausedAfterRebuild)
             settings.OnRebuilt();
         _rebuiltAt = time.GetTimestamp();
         settings.Log.LogWarning("{Stream}: {Event}", stream, rebuilt.Describe());

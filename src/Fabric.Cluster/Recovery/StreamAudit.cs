@@ -20,14 +20,14 @@ internal static class StreamAudit
 
     private static async Task<bool> EndsEarlyAsync(IJournal store, StreamHead head, CancellationToken cancellationToken)
     {
-        var reached = head.SnapshotSequenceNr == 0 ? 0 : (await store.ReadSnapshotAsync(head.Stream, cancellationToken))?.SequenceNr ?? 0;
+        var lastContiguous = head.SnapshotSequenceNr == 0 ? 0 : (await store.ReadSnapshotAsync(head.Stream, cancellationToken))?.SequenceNr ?? 0;
         await foreach (var e in store.ReadAsync(head.Stream, 1, cancellationToken))
         {
-            if (e.SequenceNr == reached + 1)
-                reached++;
+            if (e.SequenceNr == lastContiguous + 1)
+                lastContiguous++;
         }
 
         // Pruning during the read looks like a gap too, but it follows a new snapshot.
-        return reached < head.LastSequenceNr && await store.ReadHeadAsync(head.Stream, cancellationToken) == head;
+        return lastContiguous < head.LastSequenceNr && await store.ReadHeadAsync(head.Stream, cancellationToken) == head;
     }
 }

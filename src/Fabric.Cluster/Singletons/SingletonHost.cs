@@ -88,7 +88,7 @@ public sealed class SingletonHost(IClusterStore store, ClusterSettings settings,
     private async Task<HeldLease?> CompeteAsync(CancellationToken cancellationToken)
     {
         var held = new HeldLease(store, SingletonLeaseRecord.LeaseName, settings.LeaseDuration, time,
-            lease => SingletonLeaseRecord.TryDecode(lease.Value.Span) is { } holder && holder with { StoreFault = null, IsListening = false } == self);
+            lease => SingletonLeaseRecord.TryDecode(lease.Value.Span) is { } holder && holder with { StoreFault = null, MonitorsReachability = false } == self);
         var watcher = new LeaseWatcher(store, SingletonLeaseRecord.LeaseName, time, log);
         using var watching = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var watch = watcher.RunAsync(watching.Token);
@@ -99,7 +99,7 @@ public sealed class SingletonHost(IClusterStore store, ClusterSettings settings,
             while (true)
             {
                 var seen = watcher.Changed.Count;
-                if (ObserveLeader(watcher.Observer) is { IsListening: true, StoreFault: null } && placement is { IsClient: true })
+                if (ObserveLeader(watcher.Observer) is { MonitorsReachability: true, StoreFault: null } && placement is { IsClient: true })
                     return null;
                 TimeSpan? wait = watcher.Observer.HasSynced ? TimeUntilAcquire(watcher.Observer, held, ref freeSince) : null;
                 if (wait <= TimeSpan.Zero)
@@ -151,8 +151,8 @@ public sealed class SingletonHost(IClusterStore store, ClusterSettings settings,
 
     private SingletonLeaseRecord BuildLeaseRecord()
     {
-        var record = self with { StoreFault = _storeFault, IsListening = reachability is { IsWatching: true } };
-        reachability?.SetLeaderWatching(record.IsListening);
+        var record = self with { StoreFault = _storeFault, MonitorsReachability = reachability is { IsWatching: true } };
+        reachability?.SetLeaderWatching(record.MonitorsReachability);
         return record;
     }
 
@@ -163,7 +163,7 @@ public sealed class SingletonHost(IClusterStore store, ClusterSettings settings,
             .Select(o => SingletonLeaseRecord.TryDecode(o.Lease.Value.Span)).FirstOrDefault();
         // Keep the previous value while there is no leader, because the next one usually reports the same.
         if (holder is not null)
-            reachability?.SetLeaderWatching(holder.IsListening);
+            reachability?.SetLeaderWatching(holder.MonitorsReachability);
         ReportFaults(holder?.StoreFault is { } fault ? $"the leader, node {holder.Node}, can't write to the cluster store: {fault}" : null);
         return holder;
     }
@@ -218,8 +218,8 @@ public sealed class SingletonHost(IClusterStore store, ClusterSettings settings,
             await Task.Delay(pause, time, cancellationToken);
             switch (await held.PutAsync(BuildLeaseRecord().Encode(), cancellationToken))
             {
-                case LeaseAcquireResult.LeaseLost taken:
-                    var holder = taken.Current is { } lease ? SingletonLeaseRecord.TryDecode(lease.Value.Span)?.Node : null;
+                case LeaseAcquireResult.LeaseLost lost:
+                    var holder = lost.Current is { } lease ? SingletonLeaseRecord.TryDecode(lease.Value.Span)?.Node : null;
                     if (holder is { } node)
                         log.LogInformation("node {Node} has taken over the singleton lease", node);
                     else
@@ -283,7 +283,7 @@ public sealed record SingletonLeaseRecord(NodeName Node, string Uid, long Incarn
     /// <summary>Whether the leader monitors reachability in the Akka cluster, which lets reachable nodes use long leases.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     [JsonPropertyName("isListening")]
-    public bool IsListening { get; init; }
+    public bool MonitorsReachability { get; init; }
 
     public const string LeaseName = "singleton";
 

@@ -3,13 +3,13 @@ using Fabric.Messages;
 namespace Fabric.Cluster;
 
 /// <summary>An address range that is already in use.</summary>
-/// <param name="Use">Its purpose, for messages, such as <c>a cluster CIDR</c>.</param>
-public sealed record UsedRange(AddressRange Range, string Text, string Use)
+/// <param name="Purpose">Its purpose, for messages, such as <c>a cluster CIDR</c>.</param>
+public sealed record UsedRange(AddressRange Range, string Text, string Purpose)
 {
-    public static UsedRange Of(Cidr cidr, string use) =>
-        new(new AddressRange(cidr.Network, cidr.Last), cidr.Size == 1 ? $"{cidr.Network}" : $"{cidr}", use);
+    public static UsedRange Of(Cidr cidr, string purpose) =>
+        new(new AddressRange(cidr.Network, cidr.Last), cidr.Size == 1 ? $"{cidr.Network}" : $"{cidr}", purpose);
 
-    public override string ToString() => $"{Text}, {Use}";
+    public override string ToString() => $"{Text}, {Purpose}";
 }
 
 /// <summary>A controller that assigns addresses from ranges of its own.</summary>

@@ -30,7 +30,7 @@ internal static class StoredReferences
     public static ObjectRef? DecodeObjectRef(ImmutableArray<string>? parts) => parts switch
     {
         null => null,
-        [var kind, var space, var name, var uid, var version] => new ObjectRef(kind, space, name, uid, version),
+        [var kind, var ns, var name, var uid, var version] => new ObjectRef(kind, ns, name, uid, version),
         _ => throw new FormatException("an object reference has five parts"),
     };
 }

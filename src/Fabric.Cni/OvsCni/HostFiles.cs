@@ -21,8 +21,8 @@ internal static unsafe class HostFiles
         {
             if (Read(path) is not { } text)
                 continue;
-            Append(members, CniProtocol.FlatFileKey, text);
-            Append(members, CniProtocol.FlatFilePathKey, path);
+            Append(members, CniProtocol.OvsCniDefaultsKey, text);
+            Append(members, CniProtocol.OvsCniDefaultsPathKey, path);
             break;
         }
         if (type == "ovs")

@@ -42,8 +42,8 @@ public sealed record PluginCommand(Kubectl Kubectl, string? Node, string[] Argum
         var arguments = await ApplyContextDefaultsAsync();
         foreach (var feature in InstalledFeatures.Of<IKubectlCommand>())
         {
-            if (await feature.ReadLocalFilesAsync(arguments) is { } taken)
-                return taken;
+            if (await feature.ReadLocalFilesAsync(arguments) is { } remoteCall)
+                return remoteCall;
         }
 
         return (arguments, null);

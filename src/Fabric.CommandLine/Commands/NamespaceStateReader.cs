@@ -29,9 +29,9 @@ internal sealed class NamespaceStateReader<T>(AgentClient agent, string path, Js
         if (nodes.Length > MaxNodesQueried
             && await history.SearchAsync(archive => archive.FindPodsAsync(ns, "", isPrefix: true, cancellationToken)) is [_, ..] indexed)
             nodes = [.. nodes.Intersect(indexed)];
-        var answers = await NodeQuery.ForEachAsync(nodes, node => ReadNodeAsync(history, node, at, cancellationToken), cancellationToken);
+        var results = await NodeQuery.ForEachAsync(nodes, node => ReadNodeAsync(history, node, at, cancellationToken), cancellationToken);
         FetchedJournals.ReportGaps(history.Gaps);
-        return nodes.Zip(answers).Where(read => read.Second is not null).Select(read => (read.First, read.Second!));
+        return nodes.Zip(results).Where(read => read.Second is not null).Select(read => (read.First, read.Second!));
     }
 
     private async Task<T?> ReadNodeAsync(ClusterHistory history, NodeName node, DateTimeOffset? at, CancellationToken cancellationToken)

@@ -17,7 +17,7 @@ public static class OperationCommand
             var query = string.Join('&', parameters(parsed).Where(p => p.Value is not null)
                 .Select(p => $"{p.Name}={Uri.EscapeDataString(p.Value!)}"));
             using var agent = tree.Common.Connect(parsed);
-            var (body, answer) = await agent.PostAsync($"{path}?{query}", AdminJson.Default.AdminOperationResult, cancellationToken);
+            var (body, result) = await agent.PostAsync($"{path}?{query}", AdminJson.Default.AdminOperationResult, cancellationToken);
             if (tree.Common.IsJson(parsed))
             {
                 await using var stdout = new StdoutStream();
@@ -26,7 +26,7 @@ public static class OperationCommand
             else
             {
                 await using var output = StdoutStream.Buffered();
-                output.Write($"{answer.Done}\n");
+                output.Write($"{result.Message}\n");
             }
             return ExitCode.Ok;
         });

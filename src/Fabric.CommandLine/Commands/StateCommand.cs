@@ -57,31 +57,31 @@ public sealed class StateCommand<T>(CommonOptions common, string path, Func<Json
         if (!IsHistorical(parsed))
         {
             return await NodeQuery.QueryAndPrintAsync(common, parsed, path + QueryString(parsed), json(),
-                (answer, output) => write(answer, parsed, output), null, cancellationToken, CommentPrefix,
-                Select is null ? null : answer => Select(parsed, answer));
+                (result, output) => write(result, parsed, output), null, cancellationToken, CommentPrefix,
+                Select is null ? null : result => Select(parsed, result));
         }
         var at = HistoryOptions.ParseBound(parsed.GetValue(_history.At), _history.At.Name, DateTimeOffset.UtcNow);
         await using var history = await _history.OpenOneAsync(parsed, cancellationToken);
-        var answer = await queryJournal(await HistoricalResults.CreateAsync(history, at, cancellationToken), parsed, cancellationToken);
-        await ShowAsync(answer, parsed);
+        var result = await queryJournal(await HistoricalResults.CreateAsync(history, at, cancellationToken), parsed, cancellationToken);
+        await ShowAsync(result, parsed);
         return ExitCode.Ok;
     }
 
-    public async Task ShowAsync(T answer, ParseResult parsed)
+    public async Task ShowAsync(T result, ParseResult parsed)
     {
         await using var output = StdoutStream.Buffered();
-        Write(Select is null ? answer : Select(parsed, answer), parsed, output);
+        Write(Select is null ? result : Select(parsed, result), parsed, output);
     }
 
-    private void Write(T answer, ParseResult parsed, TextWriter output)
+    private void Write(T result, ParseResult parsed, TextWriter output)
     {
         if (common.IsJson(parsed))
         {
-            output.Write($"{JsonSerializer.Serialize(answer, json())}\n");
+            output.Write($"{JsonSerializer.Serialize(result, json())}\n");
             return;
         }
-        write(answer, parsed, output);
-        if (answer.AsOf is { } asOf)
+        write(result, parsed, output);
+        if (result.AsOf is { } asOf)
         {
             foreach (var line in AsOfLines.Of(asOf, DateTimeOffset.UtcNow))
                 output.Write($"{CommentPrefix}{line}\n");
@@ -94,18 +94,18 @@ public sealed class StateCommand<T>(CommonOptions common, string path, Func<Json
         if (at?.Ordering is not null || parsed.GetValue(_history.Journals) is [_, ..])
             throw new CommandException(ExitCode.Usage, "a namespace is read from all nodes: give --at a time, and leave out --journal");
         using var agent = new AgentClient(parsed.GetValue(common.AdminSocket)!);
-        var state = new NamespaceStateReader<T>(agent, path, json(), answers => queryJournal(answers, parsed, cancellationToken));
+        var state = new NamespaceStateReader<T>(agent, path, json(), results => queryJournal(results, parsed, cancellationToken));
         NodeName? onlyNode = parsed.GetValue(common.Node) is { } name ? CommonOptions.ParseNode(name) : null;
         var nodes = await state.ReadAsync(team.Namespace, onlyNode, at?.Time is { } time ? team.ClampStart(time, time) : null, cancellationToken);
         var shown = nodes.Select(node => (node.Node, Result: view.Filter(node.Result, team)))
             .Select(node => (node.Node, Result: Select is null ? node.Result : Select(parsed, node.Result))).Where(node => !view.IsEmpty(node.Result)).ToList();
 
         await using var output = StdoutStream.Buffered();
-        foreach (var (index, (node, answer)) in shown.Index())
+        foreach (var (index, (node, result)) in shown.Index())
         {
             if (!common.IsJson(parsed))
                 output.Write($"{(index > 0 ? "\n" : "")}{node}:\n");
-            Write(answer, parsed, output);
+            Write(result, parsed, output);
         }
 
         if (shown.Count == 0 && !common.IsJson(parsed))

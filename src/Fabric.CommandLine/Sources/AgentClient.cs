@@ -227,12 +227,12 @@ public sealed class AgentClient : IDisposable
             // The body is not in the agent's error format, so only the status is known.
         }
         if (IsRemote)
-            return new CommandException(ExitCode.Unreachable, $"the API server answered with HTTP status {(int)status}: {ReasonIn(body)}");
+            return new CommandException(ExitCode.Unreachable, $"the API server answered with HTTP status {(int)status}: {ParseErrorMessage(body)}");
         return new CommandException(code, $"the agent answered with HTTP status {(int)status}") { IsNotFound = status == HttpStatusCode.NotFound };
     }
 
     /// <summary>Extracts the error message from an API server's response, which is a Status object or plain text.</summary>
-    private static string ReasonIn(byte[] body)
+    private static string ParseErrorMessage(byte[] body)
     {
         try
         {

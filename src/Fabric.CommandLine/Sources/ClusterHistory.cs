@@ -100,11 +100,11 @@ public sealed class ClusterHistory : IDisposable
 
     /// <summary>Restores a node's files, if the archive covers more of the range than the agent. Disposing this object deletes them.</summary>
     /// <returns>Null if the caller should query the agent instead.</returns>
-    public Task<RestoredNode?> RestoreAsync(NodeName node) => RestoreAsync(node, hasFailed: _restored.ContainsKey((node, true)));
+    public Task<RestoredNode?> RestoreAsync(NodeName node) => RestoreAsync(node, hasAgentFailed: _restored.ContainsKey((node, true)));
 
     /// <summary>Restores a node's files after a request to its agent has failed. A running agent's long responses are lost if the MTU is wrong.</summary>
     /// <returns>Null if the archive does not have it either.</returns>
-    public Task<RestoredNode?> RestoreAfterFailureAsync(NodeName node) => RestoreAsync(node, hasFailed: true);
+    public Task<RestoredNode?> RestoreAfterFailureAsync(NodeName node) => RestoreAsync(node, hasAgentFailed: true);
 
     public void Dispose()
     {
@@ -112,12 +112,12 @@ public sealed class ClusterHistory : IDisposable
             _folder.Value.Delete(recursive: true);
     }
 
-    private Task<RestoredNode?> RestoreAsync(NodeName node, bool hasFailed) =>
-        _restored.GetOrAdd((node, hasFailed), _ => new(() => TryArchiveAsync(archive => RestoreIfNeededAsync(archive, node, hasFailed)))).Value;
+    private Task<RestoredNode?> RestoreAsync(NodeName node, bool hasAgentFailed) =>
+        _restored.GetOrAdd((node, hasAgentFailed), _ => new(() => TryArchiveAsync(archive => RestoreIfNeededAsync(archive, node, hasAgentFailed)))).Value;
 
-    private async Task<RestoredNode?> RestoreIfNeededAsync(IHistoryArchive archive, NodeName node, bool hasFailed)
+    private async Task<RestoredNode?> RestoreIfNeededAsync(IHistoryArchive archive, NodeName node, bool hasAgentFailed)
     {
-        var localStart = IsMember(node) && !hasFailed ? await ReadHistoryStartAsync(archive, node) : null;
+        var localStart = IsMember(node) && !hasAgentFailed ? await ReadHistoryStartAsync(archive, node) : null;
         var end = _range.Until < Members.At ? _range.Until.Value : Members.At;
         if (localStart <= (_range.Since ?? end) || await DescribeAsync(node) is not { } archived || archived.From >= localStart)
             return null;
@@ -129,7 +129,7 @@ public sealed class ClusterHistory : IDisposable
         }
         try
         {
-            var restored = await archive.RestoreAsync(node, Path.Combine(_folder.Value.FullName, node.Value, $"{hasFailed}"), _cancellation);
+            var restored = await archive.RestoreAsync(node, Path.Combine(_folder.Value.FullName, node.Value, $"{hasAgentFailed}"), _cancellation);
             if (localStart < end)
                 return restored;
             var last = restored.Periods[^1].To;

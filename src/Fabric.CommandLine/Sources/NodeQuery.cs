@@ -24,19 +24,19 @@ public static class NodeQuery
         using var agent = common.Connect(parsed, allowAllNodes: true);
         if (!parsed.GetValue(common.AllNodes))
         {
-            var (body, answer) = await agent.GetAsync(path, json, cancellationToken);
-            await PrintAsync(common, parsed, ApplySelection(body, ref answer), answer, write, null, cancellationToken);
-            return exitCode?.Invoke(answer) ?? ExitCode.Ok;
+            var (body, result) = await agent.GetAsync(path, json, cancellationToken);
+            await PrintAsync(common, parsed, ApplySelection(body, ref result), result, write, null, cancellationToken);
+            return exitCode?.Invoke(result) ?? ExitCode.Ok;
         }
         var code = ExitCode.Ok;
         var isFirst = true;
         foreach (var request in QueryEach(agent, await GetActiveNodesAsync(agent, cancellationToken), path, json, cancellationToken))
         {
-            if (await request.Answer is (var body, var answer, null))
+            if (await request.Answer is (var body, var result, null))
             {
-                await PrintAsync(common, parsed, ApplySelection(body!, ref answer!), answer, write, $"{(isFirst ? "" : "\n")}{headingPrefix}{request.Node}:\n",
+                await PrintAsync(common, parsed, ApplySelection(body!, ref result!), result, write, $"{(isFirst ? "" : "\n")}{headingPrefix}{request.Node}:\n",
                     cancellationToken);
-                code = Math.Max(code, exitCode?.Invoke(answer!) ?? ExitCode.Ok);
+                code = Math.Max(code, exitCode?.Invoke(result!) ?? ExitCode.Ok);
             }
             else
             {
@@ -47,12 +47,12 @@ public static class NodeQuery
         }
         return code;
 
-        byte[] ApplySelection(byte[] body, ref T answer)
+        byte[] ApplySelection(byte[] body, ref T result)
         {
             if (select is null)
                 return body;
-            answer = select(answer);
-            return [.. JsonSerializer.SerializeToUtf8Bytes(answer, json), (byte)'\n'];
+            result = select(result);
+            return [.. JsonSerializer.SerializeToUtf8Bytes(result, json), (byte)'\n'];
         }
     }
 
@@ -91,8 +91,8 @@ public static class NodeQuery
         {
             try
             {
-                var (body, answer) = await agent.GetAsync(AgentClient.ProxyPath(node, path), json, cancellationToken);
-                return (body, answer, null);
+                var (body, result) = await agent.GetAsync(AgentClient.ProxyPath(node, path), json, cancellationToken);
+                return (body, result, null);
             }
             catch (CommandException e)
             {
@@ -125,7 +125,7 @@ public static class NodeQuery
         }
     }
 
-    private static async Task PrintAsync<T>(CommonOptions common, ParseResult parsed, byte[] body, T answer, Action<T, TextWriter> write,
+    private static async Task PrintAsync<T>(CommonOptions common, ParseResult parsed, byte[] body, T result, Action<T, TextWriter> write,
         string? heading, CancellationToken cancellationToken)
     {
         if (common.IsJson(parsed))
@@ -136,6 +136,6 @@ public static class NodeQuery
         }
         await using var output = StdoutStream.Buffered();
         output.Write(heading);
-        write(answer, output);
+        write(result, output);
     }
 }

@@ -12,8 +12,8 @@ public sealed record QuerySubject(string Name, EventQuery? Events)
     /// <summary>A pod as NAMESPACE/NAME, a container's id, an interface's name on the host, or an address.</summary>
     public static QuerySubject Of(string name) => new(name,
         IpAddress.TryParse(name, null, out _) ? null
-        : name.Contains('/', StringComparison.Ordinal) ? Query("pod", name)
-        : Query("container", name));
+        : name.Contains('/', StringComparison.Ordinal) ? ParseEventQuery("pod", name)
+        : ParseEventQuery("container", name));
 
     /// <summary>Whether the client is outside the cluster. A virtual IP then resolves to the announcing node.</summary>
     private bool HasExternalClient { get; init; }
@@ -54,9 +54,9 @@ public sealed record QuerySubject(string Name, EventQuery? Events)
         var unresponsive = new List<NodeName>();
         NodeName? found = null;
         DateTimeOffset? since = null;
-        foreach (var (node, answer) in NodeQuery.QueryEach(agent, others, path, AdminJson.Default.PortsResult, cancellationToken))
+        foreach (var (node, response) in NodeQuery.QueryEach(agent, others, path, AdminJson.Default.PortsResult, cancellationToken))
         {
-            if (await answer is not (_, { } remotePorts, null))
+            if (await response is not (_, { } remotePorts, null))
                 unresponsive.Add(node);
             else if (remotePorts.Ports.Max(p => p.Since) is var newest && !remotePorts.Ports.IsEmpty && (found is null || newest > since))
                 (found, since) = (node, newest);
@@ -68,7 +68,7 @@ public sealed record QuerySubject(string Name, EventQuery? Events)
         return found is null || found == localPorts.Node ? null : ReportFound(found.Value);
     }
 
-    private static EventQuery? Query(string parameter, string value) => EventQueryText.Parse(
+    private static EventQuery? ParseEventQuery(string parameter, string value) => EventQueryText.Parse(
         [new(parameter, value), new("limit", "1")], DateTimeOffset.UnixEpoch).Query;
 
     /// <summary>The node at which external packets for a virtual IP arrive; null if that is not known.</summary>

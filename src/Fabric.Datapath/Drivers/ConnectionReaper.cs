@@ -37,7 +37,7 @@ internal sealed class ConnectionReaper : IDisposable
     private static IEnumerable<IPAddress> Drain(ConcurrentQueue<IpAddress> queue)
     {
         while (queue.TryDequeue(out var address))
-            yield return address.ToNet();
+            yield return address.ToIPAddress();
     }
 
     /// <summary>Entries with DNAT are kept: a connection to a Service would otherwise get another endpoint or source port from kube-proxy.</summary>

@@ -15,7 +15,7 @@ public sealed class EchoSocket : IDisposable
 
     private const int RawLevel = 255, IcmpV6Level = 58, FilterOption = 1; // SOL_RAW with ICMP_FILTER, SOL_ICMPV6 with ICMPV6_FILTER
 
-    private const int MtuDiscovery = 10, MtuDiscoveryV6 = 23, Probe = 3; // IP_MTU_DISCOVER, IPV6_MTU_DISCOVER, IP_PMTUDISC_PROBE
+    private const int MtuDiscovery = 10, MtuDiscoveryV6 = 23, MtuProbeMode = 3; // IP_MTU_DISCOVER, IPV6_MTU_DISCOVER, IP_PMTUDISC_PROBE
 
     private readonly Socket _socket;
     private readonly bool _isV6;
@@ -35,8 +35,8 @@ public sealed class EchoSocket : IDisposable
     /// <summary>Sends from one address, without fragmentation, and ignores the route's MTU.</summary>
     /// <exception cref="SocketException">The process lacks CAP_NET_RAW, or the address is not local.</exception>
     public EchoSocket(IpAddress source)
-        : this(source.IsV6, source.ToNet()) => _socket.SetRawSocketOption(
-            (int)(_isV6 ? SocketOptionLevel.IPv6 : SocketOptionLevel.IP), _isV6 ? MtuDiscoveryV6 : MtuDiscovery, BitConverter.GetBytes(Probe));
+        : this(source.IsV6, source.ToIPAddress()) => _socket.SetRawSocketOption(
+            (int)(_isV6 ? SocketOptionLevel.IPv6 : SocketOptionLevel.IP), _isV6 ? MtuDiscoveryV6 : MtuDiscovery, BitConverter.GetBytes(MtuProbeMode));
 
     private EchoSocket(bool isV6, IPAddress source)
     {
@@ -119,7 +119,7 @@ public sealed class EchoSocket : IDisposable
             sum = (sum & 0xffff) + (sum >> 16);
             BinaryPrimitives.WriteUInt16BigEndian(message.AsSpan(2), (ushort)~((sum & 0xffff) + (sum >> 16)));
         }
-        _socket.SendTo(message, new IPEndPoint(target.ToNet(), 0));
+        _socket.SendTo(message, new IPEndPoint(target.ToIPAddress(), 0));
     }
 
     public void Dispose() => _socket.Dispose();

@@ -21,7 +21,7 @@ public sealed class GatewayDevice(RouteNetlink host, Sysctl sysctl, HostConnecti
     /// <summary>RTPROT_KERNEL (linux/rtnetlink.h).</summary>
     private const byte KernelProtocol = 2;
 
-    private readonly GatewaySysctls _settings = new(host, sysctl, beforeSysctlChange);
+    private readonly GatewaySysctls _sysctls = new(host, sysctl, beforeSysctlChange);
     private readonly OwnedTable _table = new("inet fabric");
     private readonly OwnedTables _featureTables = new();
     private readonly Dictionary<Type, IHostSetup> _applied = [];
@@ -40,7 +40,7 @@ public sealed class GatewayDevice(RouteNetlink host, Sysctl sysctl, HostConnecti
                 $"pods have IPv6 addresses, and their MTU is {request.MtuBytes}: IPv6 needs {PodLinkRequest.MinIpv6MtuBytes} bytes; "
                     + "set --mtu, or raise the underlay's MTU", isTransient: false);
         }
-        _settings.Apply(request.Interface.Value, hasV6, changes);
+        _sysctls.Apply(request.Interface.Value, hasV6, changes);
         if (link.MtuBytes != request.MtuBytes || MacAddress.From(link.Mac) != request.Mac)
         {
             host.ChangeLink(link.Index, new LinkChange { MtuBytes = request.MtuBytes, Mac = request.Mac.ToPhysical() });
@@ -60,7 +60,7 @@ public sealed class GatewayDevice(RouteNetlink host, Sysctl sysctl, HostConnecti
         Route[] routes = [.. families.SelectMany(family => AddRoutes(request, plan, family, link, changes))];
         WriteRuleset(request, plan, changes);
         var network = new HostNetwork(
-            host, connections, _settings, _featureTables, [.. actual.Where(r => r.LinkIndex == link.Index).Select(GatewayPlan.DestinationOf)], changes);
+            host, connections, _sysctls, _featureTables, [.. actual.Where(r => r.LinkIndex == link.Index).Select(GatewayPlan.DestinationOf)], changes);
         foreach (var feature in request.Features)
         {
             feature.Apply(network, _applied.GetValueOrDefault(feature.GetType()));
@@ -80,7 +80,7 @@ public sealed class GatewayDevice(RouteNetlink host, Sysctl sysctl, HostConnecti
         InterfaceAddress[] desired = [.. plan.Addresses.Select(a => new InterfaceAddress
         {
             LinkIndex = link.Index,
-            Address = a.Value.ToNet(),
+            Address = a.Value.ToIPAddress(),
             PrefixLength = a.Value.Width,
             Flags = a.Value.IsV6 ? AddressFlags.NoDad : 0,
             // A deprecated address is used as source only where a route names it.
@@ -105,7 +105,7 @@ public sealed class GatewayDevice(RouteNetlink host, Sysctl sysctl, HostConnecti
         var isV6 = family == AddressFamily.InterNetworkV6;
         var neighbour = new Neighbour
         {
-            LinkIndex = link.Index, Address = GatewayLayout.NextHop(isV6).ToNet(), Mac = VirtualMac.Value.ToPhysical(),
+            LinkIndex = link.Index, Address = GatewayLayout.NextHop(isV6).ToIPAddress(), Mac = VirtualMac.Value.ToPhysical(),
             State = NeighbourStates.Permanent,
         };
         if (!host.ListNeighbours(family).Any(n => n.LinkIndex == neighbour.LinkIndex && n.Address.Equals(neighbour.Address)
@@ -115,7 +115,8 @@ public sealed class GatewayDevice(RouteNetlink host, Sysctl sysctl, HostConnecti
         [
             .. plan.Routes.Where(r => r.Destination.IsV6 == isV6).Select(r => new Route
             {
-                Destination = ToNetwork(r.Destination), Gateway = r.NextHop.ToNet(), OnLink = true, LinkIndex = link.Index, Source = r.Source.ToNet(),
+                Destination = ToNetwork(r.Destination), Gateway = r.NextHop.ToIPAddress(), OnLink = true,
+                LinkIndex = link.Index, Source = r.Source.ToIPAddress(),
                 Metric = GatewayPlan.Metric,
             }),
         ];
@@ -130,7 +131,8 @@ public sealed class GatewayDevice(RouteNetlink host, Sysctl sysctl, HostConnecti
 
     /// <summary>Fabric's routes through the gateway device, including those that earlier releases added with the highest priority.</summary>
     private Route[] ListManagedRoutes(AddressFamily family, Link link) =>
-        [.. host.ListRoutes(family, linkIndex: link.Index).Where(r => GatewayLayout.NextHop(family == AddressFamily.InterNetworkV6).ToNet().Equals(r.Gateway))];
+        [.. host.ListRoutes(family, linkIndex: link.Index)
+            .Where(r => GatewayLayout.NextHop(family == AddressFamily.InterNetworkV6).ToIPAddress().Equals(r.Gateway))];
 
     private static bool IsSame(Route a, Route b) => a.Destination.Equals(b.Destination) && Equals(a.Source, b.Source) && a.Metric == b.Metric;
 
@@ -162,10 +164,10 @@ public sealed class GatewayDevice(RouteNetlink host, Sysctl sysctl, HostConnecti
             GatewayDevice = request.Interface.Value,
             ClusterCidrs = [.. request.ClusterCidrs.Select(ToNetwork)],
             NoMasqueradeCidrs = [.. request.NoMasqueradeCidrs.Select(ToNetwork)],
-            HostIdentityV4 = request.PodCidrs.Where(c => !c.IsV6).Select(c => c.At(2).ToNet()).FirstOrDefault(),
-            HostIdentityV6 = request.PodCidrs.Where(c => c.IsV6).Select(c => c.At(2).ToNet()).FirstOrDefault(),
+            HostIdentityV4 = request.PodCidrs.Where(c => !c.IsV6).Select(c => c.At(2).ToIPAddress()).FirstOrDefault(),
+            HostIdentityV6 = request.PodCidrs.Where(c => c.IsV6).Select(c => c.At(2).ToIPAddress()).FirstOrDefault(),
             OverlayUdpPort = request.Overlay == OverlayKind.Gre ? null : request.OverlayPort,
-            Vteps = [.. request.Vteps.Select(v => v.ToNet())],
+            Vteps = [.. request.Vteps.Select(v => v.ToIPAddress())],
             KernelDatapath = isUserspace ? null : new NodeKernelDatapath(ConntrackLayout.HostReplyMark),
             PortMappings = [.. request.HostPorts.Select(MappingOf)],
             ServiceCidrs = [.. request.ServiceCidrs.Select(ToNetwork)],
@@ -175,11 +177,11 @@ public sealed class GatewayDevice(RouteNetlink host, Sysctl sysctl, HostConnecti
         // Host ports on 127.0.0.1 need route_localnet. Enable it only while the rules drop pods' packets to 127.0.0.0/8.
         var localnet = $"net/ipv4/conf/{request.Interface}/route_localnet";
         if (!spec.TranslatesLoopback)
-            _settings.Set(localnet, "0", changes);
+            _sysctls.Set(localnet, "0", changes);
         if (_table.Write(NodeRuleset.Render(spec)))
             changes.Add("nft table inet fabric replaced");
         if (spec.TranslatesLoopback)
-            _settings.Set(localnet, "1", changes);
+            _sysctls.Set(localnet, "1", changes);
         FlushHostPortConnections(request);
     }
 
@@ -192,7 +194,7 @@ public sealed class GatewayDevice(RouteNetlink host, Sysctl sysctl, HostConnecti
             var localAddresses = host.ListAddresses().Select(a => a.Address).ToHashSet();
             foreach (var port in added.GroupBy(p => p.Port.Port))
             {
-                var pods = port.Select(p => p.Pod.ToNet()).ToHashSet();
+                var pods = port.Select(p => p.Pod.ToIPAddress()).ToHashSet();
                 connections.ForgetDatagrams(port.Key, (destination, replySource) => localAddresses.Contains(destination) && !pods.Contains(replySource));
             }
         }
@@ -203,12 +205,12 @@ public sealed class GatewayDevice(RouteNetlink host, Sysctl sysctl, HostConnecti
     {
         Protocol = port.Port.Protocol,
         Port = port.Port.Port,
-        Address = port.Port.Address is { } address && address.Bits != 0 ? address.ToNet() : null,
-        Target = port.Pod.ToNet(),
+        Address = port.Port.Address is { } address && address.Bits != 0 ? address.ToIPAddress() : null,
+        Target = port.Pod.ToIPAddress(),
         TargetPort = port.Port.ContainerPort,
     };
 
-    public static IPNetwork ToNetwork(Cidr cidr) => new(cidr.Network.ToNet(), cidr.PrefixLength);
+    public static IPNetwork ToNetwork(Cidr cidr) => new(cidr.Network.ToIPAddress(), cidr.PrefixLength);
 
     public void Dispose()
     {

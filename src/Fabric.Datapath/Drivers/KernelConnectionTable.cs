@@ -15,7 +15,7 @@ namespace Fabric.Datapath.Drivers;
 internal sealed class KernelConnectionTable(Action<string> onFailure) : IConnectionTable
 {
     public Task FlushAsync(ImmutableArray<ZonedAddress> addresses, CancellationToken cancellationToken) =>
-        RunAsync(table => table.ForgetInZones([.. addresses.Select(a => (a.Zone, a.Address.ToNet()))]), cancellationToken);
+        RunAsync(table => table.ForgetInZones([.. addresses.Select(a => (a.Zone, a.Address.ToIPAddress()))]), cancellationToken);
 
     public Task FlushAsync(ImmutableArray<CtFlush> filters, CancellationToken cancellationToken) => RunAsync(table =>
     {

@@ -24,9 +24,9 @@ public sealed class LinuxKernel : IKernel, IDisposable
 
     private readonly RouteNetlink _host = RouteNetlink.Open();
     private readonly PodLink _links;
-    private readonly LinkReaper _reaper;
+    private readonly LinkReaper _linkReaper;
     private readonly HostConnections _hostConnections = HostConnections.Open();
-    private readonly ConnectionReaper _connections;
+    private readonly ConnectionReaper _connectionReaper;
     private readonly IngressDrop _ingressDrop = IngressDrop.Open();
     private readonly GatewayDevice _gateway;
     private readonly HostLinks _hostLinks;
@@ -38,25 +38,25 @@ public sealed class LinuxKernel : IKernel, IDisposable
     /// <summary>Whether any pod's link may need an <see cref="IngressDrop"/> rule.</summary>
     private volatile bool _usesIngressDrop;
 
-    /// <param name="netdev">
+    /// <param name="isUserspace">
     /// Whether the datapath is in userspace. The host stack must then ignore packets meant for Open vSwitch, and checksum offload must be off.
     /// </param>
     /// <param name="sysctl">Writable, under <c>net/</c> at least.</param>
     /// <param name="log">Receives the failures of background work, which has no caller to report to.</param>
     /// <param name="beforeSysctlChange">Called on a pool thread before each of the host's sysctls is changed.</param>
-    public LinuxKernel(bool netdev, Sysctl sysctl, ILogger log, Action<SysctlChange>? beforeSysctlChange = null)
+    public LinuxKernel(bool isUserspace, Sysctl sysctl, ILogger log, Action<SysctlChange>? beforeSysctlChange = null)
     {
         _links = new PodLink(_host, sysctl);
-        _reaper = new LinkReaper(_host, log);
-        _connections = new ConnectionReaper(_hostConnections, log);
-        _isUserspace = _usesIngressDrop = netdev;
+        _linkReaper = new LinkReaper(_host, log);
+        _connectionReaper = new ConnectionReaper(_hostConnections, log);
+        _isUserspace = _usesIngressDrop = isUserspace;
         // Create the table at startup rather than with the first pod, so that attaching and detaching a pod leaves the host unchanged.
-        if (netdev)
+        if (isUserspace)
             _ingressDrop.MakeTable();
-        _gateway = new GatewayDevice(_host, sysctl, _hostConnections, netdev, beforeSysctlChange);
-        _hostLinks = new HostLinks(_host, _ingressDrop, netdev);
+        _gateway = new GatewayDevice(_host, sysctl, _hostConnections, isUserspace, beforeSysctlChange);
+        _hostLinks = new HostLinks(_host, _ingressDrop, isUserspace);
         _vfLinks = new VfLinks(_host, _hostNamespace, _links, new PciFunctions());
-        _reaper.Reap();
+        _linkReaper.Reap();
     }
 
     public Task<PodLinkResult> AttachAsync(PodLinkRequest request, Sandbox sandbox, CancellationToken cancellationToken) =>
@@ -82,7 +82,7 @@ public sealed class LinuxKernel : IKernel, IDisposable
         await forwarding;
         await RunAsync("announce", () =>
         {
-            announcer.Announce([.. request.Addresses.Select(a => a.Address.ToNet())]);
+            announcer.Announce([.. request.Addresses.Select(a => a.Address.ToIPAddress())]);
             return true;
         }, cancellationToken);
     }
@@ -107,7 +107,7 @@ public sealed class LinuxKernel : IKernel, IDisposable
             {
                 isMarked = sandbox is not null && link.Alias == alias;
                 if (isMarked)
-                    _reaper.MarkForDeletion(link);
+                    _linkReaper.MarkForDeletion(link);
                 else
                     // The pod's end can't be renamed, so its name is free only once the pair is deleted.
                     _host.DeleteLink(link.Index);
@@ -120,7 +120,7 @@ public sealed class LinuxKernel : IKernel, IDisposable
             finally
             {
                 if (isMarked)
-                    _reaper.Reap();
+                    _linkReaper.Reap();
             }
             if (_usesIngressDrop)
                 _ingressDrop.Remove(hostInterface.Value);
@@ -143,9 +143,9 @@ public sealed class LinuxKernel : IKernel, IDisposable
         RunAsync("delete a link", () => _host.FindLink(hostInterface.Value) is { Kind: "veth", Alias: "" } link && _host.DeleteLink(link.Index),
             cancellationToken);
 
-    public void FlushConnections(ImmutableArray<IpAddress> addresses) => _connections.ScheduleFlush(addresses);
+    public void FlushConnections(ImmutableArray<IpAddress> addresses) => _connectionReaper.ScheduleFlush(addresses);
 
-    public void FlushOutboundConnections(ImmutableArray<IpAddress> addresses) => _connections.ScheduleOutboundFlush(addresses);
+    public void FlushOutboundConnections(ImmutableArray<IpAddress> addresses) => _connectionReaper.ScheduleOutboundFlush(addresses);
 
     public Task<Sandbox?> OpenSandboxAsync(SandboxRef sandbox, CancellationToken cancellationToken) =>
         RunAsync<Sandbox?>("open the namespace", () => LinuxSandbox.Find(sandbox) is { } ns ? new LinuxSandbox(ns, sandbox.Path) : null,
@@ -231,7 +231,7 @@ public sealed class LinuxKernel : IKernel, IDisposable
         _ingressDrop.Dispose();
         _monitor.Dispose();
         _gateway.Dispose();
-        _connections.Dispose();
+        _connectionReaper.Dispose();
         _hostConnections.Dispose();
         _host.Dispose();
         _hostNamespace.Dispose();
@@ -246,9 +246,9 @@ public sealed class LinuxKernel : IKernel, IDisposable
         MtuBytes = request.MtuBytes,
         PathMtuBytes = request.PathMtuBytes,
         Mac = request.Mac.ToPhysical(),
-        Addresses = [.. request.Addresses.Select(a => new PodAddress(a.Address.ToNet(), a.PrefixLength))],
+        Addresses = [.. request.Addresses.Select(a => new PodAddress(a.Address.ToIPAddress(), a.PrefixLength))],
         Routes = [.. request.Routes.Select(r => new Fabric.Linux.Pods.PodRoute(
-            new IPNetwork(r.Destination.Network.ToNet(), r.Destination.PrefixLength), r.Gateway?.ToNet()))],
+            new IPNetwork(r.Destination.Network.ToIPAddress(), r.Destination.PrefixLength), r.Gateway?.ToIPAddress()))],
         // For a VF, the NIC computes checksums before its embedded switch sees the packet.
         TransmitChecksumOffload = request.Function is not null || !(request.IsUserspace ?? _isUserspace),
         AcceptRouterAdvertisements = request.AcceptsRa,

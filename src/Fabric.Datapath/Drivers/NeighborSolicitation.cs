@@ -21,7 +21,7 @@ internal static class NeighborSolicitation
         // Use a separate netlink socket, so that no ADD waits for this.
         using var netlink = RouteNetlink.Open();
         var failures = ImmutableArray.CreateBuilder<string>();
-        foreach (var family in addresses.GroupBy(address => address.NetFamily, address => address.ToNet()))
+        foreach (var family in addresses.GroupBy(address => address.NetFamily, address => address.ToIPAddress()))
         {
             var neighbors = netlink.ListNeighbours(family.Key).Where(n => n.Mac is not null && (n.State & StaticStates) == 0).ToLookup(n => n.Address);
             foreach (var address in family)

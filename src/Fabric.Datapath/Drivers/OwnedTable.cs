@@ -18,11 +18,11 @@ public sealed partial class OwnedTable(string name) : IDisposable
     public bool Write(string text, string? change = null)
     {
         // Another program may have deleted the table or one of its rules.
-        var isUntouched = (text == _text || change is not null) && Listing() == _listing;
+        var isUntouched = (text == _text || change is not null) && ReadStaticContent() == _listing;
         if (text == _text && isUntouched)
             return false;
         _nftables.Run(isUntouched ? change! : text);
-        (_text, _listing) = (text, Listing());
+        (_text, _listing) = (text, ReadStaticContent());
         return true;
     }
 
@@ -30,7 +30,7 @@ public sealed partial class OwnedTable(string name) : IDisposable
     public bool Delete()
     {
         (_text, _listing) = ("", "");
-        if (Listing().Length == 0)
+        if (ReadStaticContent().Length == 0)
             return false;
         _nftables.Run($"delete table {name}");
         return true;
@@ -51,7 +51,7 @@ public sealed partial class OwnedTable(string name) : IDisposable
     }
 
     /// <summary>The table without its dynamic set elements and counter values.</summary>
-    private string Listing() => DynamicContent().Replace(Read(), "${set}");
+    private string ReadStaticContent() => DynamicContent().Replace(Read(), "${set}");
 
     [GeneratedRegex(@"(?<set>flags dynamic[^{}]*?)\s+elements = \{[^}]*\}|packets \d+ bytes \d+")]
     private static partial Regex DynamicContent();

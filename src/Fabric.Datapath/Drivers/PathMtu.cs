@@ -24,14 +24,14 @@ internal sealed class PathMtu(RouteNetlink netlink)
     /// <param name="linkIndex">The index of the interface that has the address.</param>
     public UnderlayMtu FindMtu(IpAddress localAddress, int linkIndex, IEnumerable<IpAddress> peers)
     {
-        UnderlayPath[] peerPaths = [.. peers.Where(p => p.IsV6 == localAddress.IsV6).Select(p => PathTo(p.ToNet(), localAddress)).OfType<UnderlayPath>()];
+        UnderlayPath[] peerPaths = [.. peers.Where(p => p.IsV6 == localAddress.IsV6).Select(p => PathTo(p.ToIPAddress(), localAddress)).OfType<UnderlayPath>()];
         if (peerPaths.MinBy(w => w.MtuBytes) is { } smallest)
             return new UnderlayMtu(smallest, smallest, HasKnownPeers: true);
         UnderlayPath[] candidates =
             [.. new[] { PathTo(localAddress.IsV6 ? ExternalV6 : ExternalV4, localAddress), DevicePath(linkIndex) }.OfType<UnderlayPath>()];
         // An address on lo without a default route means a routed underlay, where any route may be the path to a peer.
         if (candidates.Length == 0)
-            candidates = [.. netlink.ListRoutes(localAddress.ToNet().AddressFamily).Select(RoutePath).OfType<UnderlayPath>()];
+            candidates = [.. netlink.ListRoutes(localAddress.ToIPAddress().AddressFamily).Select(RoutePath).OfType<UnderlayPath>()];
         return candidates.Length == 0
             ? new UnderlayMtu(Ethernet, Ethernet, HasKnownPeers: false)
             : new UnderlayMtu(candidates.MinBy(w => w.MtuBytes)!, candidates.MaxBy(w => w.MtuBytes)!, HasKnownPeers: false);
@@ -40,7 +40,7 @@ internal sealed class PathMtu(RouteNetlink netlink)
     /// <summary>Whether routing would choose another source address for any peer, or for the default route while no peer is known.</summary>
     public bool UsesOtherSource(IpAddress localAddress, IEnumerable<IpAddress> peers)
     {
-        IPAddress[] destinations = [.. peers.Where(p => p.IsV6 == localAddress.IsV6).Select(p => p.ToNet())];
+        IPAddress[] destinations = [.. peers.Where(p => p.IsV6 == localAddress.IsV6).Select(p => p.ToIPAddress())];
         return (destinations.Length > 0 ? destinations : [localAddress.IsV6 ? ExternalV6 : ExternalV4])
             .Any(peer => SourceTo(peer) is { } source && source != localAddress);
     }
@@ -61,7 +61,7 @@ internal sealed class PathMtu(RouteNetlink netlink)
     {
         try
         {
-            return netlink.FindRoute(destination, localAddress.ToNet()) is { } route ? RoutePath(route) : null;
+            return netlink.FindRoute(destination, localAddress.ToIPAddress()) is { } route ? RoutePath(route) : null;
         }
         catch (NetlinkException)
         {

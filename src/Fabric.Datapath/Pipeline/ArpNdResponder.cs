@@ -27,12 +27,12 @@ internal static class ArpNdResponder
 
         // An answer to duplicate address detection would be a false conflict (RFC 5227, 2.1.1; RFC 4862, 5.4.3).
         flows.Add(Flow(cookie, table, FlowPriority.ArpNdResponder.DuplicateDetection,
-            Match.Any.Arp().ArpSpa(IpAddress.V4(0).ToNet())));
+            Match.Any.Arp().ArpSpa(IpAddress.V4(0).ToIPAddress())));
         flows.Add(Flow(cookie, table, FlowPriority.ArpNdResponder.DuplicateDetection,
-            Match.Any.Icmp6().IcmpV6Type(NdType.Solicitation).Ipv6Src(IpAddress.V6(0).ToNet())));
+            Match.Any.Icmp6().IcmpV6Type(NdType.Solicitation).Ipv6Src(IpAddress.V6(0).ToIPAddress())));
         AddReplyFlows(flows, cookie, network);
 
-        flows.Add(Flow(cookie, table, FlowPriority.ArpNdResponder.Unanswered,
+        flows.Add(Flow(cookie, table, FlowPriority.ArpNdResponder.DropOtherSolicitations,
             Match.Any.Icmp6().IcmpV6Type(NdType.Solicitation)));
         flows.Add(Flow(cookie, table, FlowPriority.ArpNdResponder.ToRouter,
             Family(v6: false).EthDst(router), Goto(PipelineTable.Conntrack)));

@@ -23,7 +23,7 @@ public static class ConnectionFlush
         foreach (var protocol in protocols)
         {
             var any = new CtFlush { Zone = zone, Protocol = protocol };
-            var source = address.ToNet();
+            var source = address.ToIPAddress();
             requests.Add(any with { Original = new CtTuple { Source = source } });
             requests.Add(any with { Reply = new CtTuple { Source = source } });
         }

@@ -52,7 +52,7 @@ public static class FlowPriority
         public const ushort UplinkPodAddress = 220;
         public const ushort UplinkOtherAddress = 210;
         public const ushort Reply = 200;
-        public const ushort Unanswered = 190;
+        public const ushort DropOtherSolicitations = 190;
         public const ushort Echo = 150;
         public const ushort UplinkExternalSource = 120;
         public const ushort UplinkSourceInBlock = 110;
@@ -120,7 +120,8 @@ public static class FlowPriority
             SpoofGuard.OwnAddress, SpoofGuard.TransitSourceOnNetwork, SpoofGuard.TransitSource)
         .Priorities(PipelineTable.ArpNdResponder, ArpNdResponder.UplinkToPod, ArpNdResponder.DuplicateDetection, ArpNdResponder.UplinkAnnouncement,
             ArpNdResponder.OwnAddress, ArpNdResponder.TransitResolution, ArpNdResponder.UplinkExternalAddress, ArpNdResponder.UplinkPodAddress,
-            ArpNdResponder.UplinkOtherAddress, ArpNdResponder.Reply, ArpNdResponder.Unanswered, ArpNdResponder.Echo, ArpNdResponder.UplinkExternalSource,
+            ArpNdResponder.UplinkOtherAddress, ArpNdResponder.Reply, ArpNdResponder.DropOtherSolicitations,
+            ArpNdResponder.Echo, ArpNdResponder.UplinkExternalSource,
             ArpNdResponder.UplinkSourceInBlock, ArpNdResponder.ToRouter, ArpNdResponder.UplinkToExternal)
         .Priorities(PipelineTable.NdAdvertisement, NdAdvertisement.Reply)
         .Priorities(PipelineTable.Conntrack, Conntrack.Track)

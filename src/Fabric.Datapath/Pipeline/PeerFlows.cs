@@ -40,7 +40,7 @@ public static class PeerFlows
     public static IEnumerable<Flow> IngressFlows(NetworkParameters network, Peer peer, Cidr block, Cookie cookie) =>
         InboundVtepPair(network, peer).Select(pair =>
             Flow(cookie, PipelineTable.Classifier, FlowPriority.Classifier.KnownSource,
-                MatchOuter(Match.Any.From(network.TunnelPort).TunId(peer.Key ?? network.Vni.Value), pair.Vtep, pair.Own).From(block),
+                MatchOuter(Match.Any.From(network.TunnelPort).TunId(peer.Key ?? network.Vni.Value), pair.Vtep, pair.LocalVtep).From(block),
                 [.. Classify(network, PacketSource.Tunnel, PipelineTable.Conntrack)]));
 
     /// <summary>Tunnels the packets for this block to a peer.</summary>
@@ -54,7 +54,7 @@ public static class PeerFlows
     }
 
     /// <summary>The peer's reachable VTEPs, each paired with the local VTEP of the same IP family.</summary>
-    public static List<(IpAddress Vtep, IpAddress Own)> VtepPairs(NetworkParameters network, Peer peer) =>
+    public static List<(IpAddress Vtep, IpAddress LocalVtep)> VtepPairs(NetworkParameters network, Peer peer) =>
         [.. from vtep in peer.Vteps from local in network.TunnelEndpoints ?? network.LocalVteps where local.IsV6 == vtep.IsV6 select (vtep, local)];
 
     /// <summary>
@@ -64,26 +64,26 @@ public static class PeerFlows
     /// If Classifier matches tunnel addresses of both families, Open vSwitch puts both into the mask of each datapath flow. The kernel refuses these, and
     /// every packet from the tunnel takes the slow path.
     /// </remarks>
-    public static IEnumerable<(IpAddress Vtep, IpAddress Own)> InboundVtepPair(NetworkParameters network, Peer peer) =>
-        VtepPairs(network, peer).OrderBy(pair => network.LocalVteps.IndexOf(pair.Own)).Take(1);
+    public static IEnumerable<(IpAddress Vtep, IpAddress LocalVtep)> InboundVtepPair(NetworkParameters network, Peer peer) =>
+        VtepPairs(network, peer).OrderBy(pair => network.LocalVteps.IndexOf(pair.LocalVtep)).Take(1);
 
     // Match the destination too. A remote pod could send a forged tunnel packet to another address of this node, and masquerading would give it the
     // peer's VTEP as source. The peer's OverlayGuard can't prevent that, because it does not know all addresses of all nodes.
     public static Match MatchOuter(Match match, IpAddress source, IpAddress destination) => source.IsV6
-        ? match.TunIpv6Src(source.ToNet()).TunIpv6Dst(destination.ToNet())
-        : match.TunSrc(source.ToNet()).TunDst(destination.ToNet());
+        ? match.TunIpv6Src(source.ToIPAddress()).TunIpv6Dst(destination.ToIPAddress())
+        : match.TunSrc(source.ToIPAddress()).TunDst(destination.ToIPAddress());
 
     /// <summary>The actions that set the tunnel's destination and, if needed, its source.</summary>
-    public static IEnumerable<FlowAction> SetEndpoints(NetworkParameters network, (IpAddress Vtep, IpAddress Own) pair) =>
+    public static IEnumerable<FlowAction> SetEndpoints(NetworkParameters network, (IpAddress Vtep, IpAddress LocalVtep) pair) =>
     [
         .. network.SetsTunnelSource
-            ? [FlowAction.SetField(pair.Own.IsV6 ? OxmField.TunIpv6Src : OxmField.TunSrc, pair.Own.ToNet())]
+            ? [FlowAction.SetField(pair.LocalVtep.IsV6 ? OxmField.TunIpv6Src : OxmField.TunSrc, pair.LocalVtep.ToIPAddress())]
             : Array.Empty<FlowAction>(),
-        FlowAction.SetField(pair.Vtep.IsV6 ? OxmField.TunIpv6Dst : OxmField.TunDst, pair.Vtep.ToNet()),
+        FlowAction.SetField(pair.Vtep.IsV6 ? OxmField.TunIpv6Dst : OxmField.TunDst, pair.Vtep.ToIPAddress()),
     ];
 
     // A routed packet carries the VNI of its source network. The peer routes it to the destination network.
-    private static ActionList ToPeer(NetworkParameters network, (IpAddress Vtep, IpAddress Own) pair, uint key, MacAddress? mac) => ToTunnel(network,
+    private static ActionList ToPeer(NetworkParameters network, (IpAddress Vtep, IpAddress LocalVtep) pair, uint key, MacAddress? mac) => ToTunnel(network,
         [network.IsRouted
             ? FlowAction.Move(RegisterLayout.Network, OxmField.TunId[0, 31]) : FlowAction.SetField(OxmField.TunId, key), .. SetEndpoints(network, pair)], mac);
 

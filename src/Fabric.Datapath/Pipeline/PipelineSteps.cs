@@ -64,21 +64,21 @@ public static class PipelineSteps
         match.InPort(new Fabric.Ovs.OpenFlow.OfPort(port.Value));
 
     public static Match From(this Match match, Cidr block) => block.IsV6
-        ? match.Ipv6().Ipv6Src(block.Network.ToNet(), block.PrefixLength)
-        : match.Ip().NwSrc(block.Network.ToNet(), block.PrefixLength);
+        ? match.Ipv6().Ipv6Src(block.Network.ToIPAddress(), block.PrefixLength)
+        : match.Ip().NwSrc(block.Network.ToIPAddress(), block.PrefixLength);
 
     public static Match From(this Match match, IpAddress address) => match.From(HostCidr(address));
 
     public static Match To(this Match match, Cidr block) => block.IsV6
-        ? match.Ipv6().Ipv6Dst(block.Network.ToNet(), block.PrefixLength)
-        : match.Ip().NwDst(block.Network.ToNet(), block.PrefixLength);
+        ? match.Ipv6().Ipv6Dst(block.Network.ToIPAddress(), block.PrefixLength)
+        : match.Ip().NwDst(block.Network.ToIPAddress(), block.PrefixLength);
 
     public static Match To(this Match match, IpAddress address) => match.To(HostCidr(address));
 
     /// <summary>A request for the MAC of an address: an ARP request or a neighbour solicitation.</summary>
     public static Match ArpNdRequestFor(this Match match, Cidr block) => block.IsV6
-        ? match.Icmp6().IcmpV6Type(NdType.Solicitation).NdTarget(block.Network.ToNet(), block.PrefixLength)
-        : match.Arp().ArpTpa(block.Network.ToNet(), block.PrefixLength);
+        ? match.Icmp6().IcmpV6Type(NdType.Solicitation).NdTarget(block.Network.ToIPAddress(), block.PrefixLength)
+        : match.Arp().ArpTpa(block.Network.ToIPAddress(), block.PrefixLength);
 
     public static Match ArpNdRequestFor(this Match match, IpAddress address) => match.ArpNdRequestFor(HostCidr(address));
 

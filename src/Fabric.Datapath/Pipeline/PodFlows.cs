@@ -53,7 +53,7 @@ public static class PodFlows
         foreach (var address in pod.Addresses.Where(a => !a.IsV6))
         {
             flows.Add(Flow(cookie, table, FlowPriority.SpoofGuard.OwnArpNd,
-                fromPod.Arp().ArpOp(1).ArpSpa(address.ToNet()).ArpSha(mac), Goto(PipelineTable.ArpNdResponder)));
+                fromPod.Arp().ArpOp(1).ArpSpa(address.ToIPAddress()).ArpSha(mac), Goto(PipelineTable.ArpNdResponder)));
         }
 
         // Allow the link-local source address only for neighbor solicitations: routers do not forward it (RFC 4291, 2.5.6).
@@ -63,7 +63,7 @@ public static class PodFlows
         foreach (var address in ndSources)
         {
             flows.Add(Flow(cookie, table, FlowPriority.SpoofGuard.OwnArpNd,
-                fromPod.Icmp6().Ipv6Src(address.ToNet()).IcmpV6Type(NdType.Solicitation).IcmpV6Code(0).NdSll(mac),
+                fromPod.Icmp6().Ipv6Src(address.ToIPAddress()).IcmpV6Type(NdType.Solicitation).IcmpV6Code(0).NdSll(mac),
                 Goto(PipelineTable.ArpNdResponder)));
         }
 

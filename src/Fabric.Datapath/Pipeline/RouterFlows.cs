@@ -33,7 +33,7 @@ public static class RouterFlows
                 FlowAction.Move(OxmField.EthSrc, OxmField.EthDst),
                 FlowAction.SetField(OxmField.EthSrc, router),
                 address.IsV6 ? FlowAction.Move(OxmField.Ipv6Src, OxmField.Ipv6Dst) : FlowAction.Move(OxmField.IpSrc, OxmField.IpDst),
-                FlowAction.SetField(address.IsV6 ? OxmField.Ipv6Src : OxmField.IpSrc, address.ToNet()),
+                FlowAction.SetField(address.IsV6 ? OxmField.Ipv6Src : OxmField.IpSrc, address.ToIPAddress()),
                 address.IsV6 ? FlowAction.SetField(OxmField.Icmpv6Type, EchoReplyV6) : FlowAction.SetField(OxmField.IcmpType, EchoReply),
                 FlowAction.ToInPort)),
         ];

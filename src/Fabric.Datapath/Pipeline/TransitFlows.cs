@@ -69,7 +69,7 @@ public static class TransitFlows
             .. from pair in PeerFlows.InboundVtepPair(network, peer)
                from source in transits.SelectMany(t => t.Sources).Distinct().Order()
                select Flow(cookie, PipelineTable.Classifier, FlowPriority.Classifier.TransitForwarded,
-                   MatchSource(PeerFlows.MatchOuter(Match.Any.From(network.TunnelPort).TunId(network.Vni.Value), pair.Vtep, pair.Own), source),
+                   MatchSource(PeerFlows.MatchOuter(Match.Any.From(network.TunnelPort).TunId(network.Vni.Value), pair.Vtep, pair.LocalVtep), source),
                    [.. Classify(network, PacketSource.Tunnel, PipelineTable.Conntrack)]),
             .. transits.Select(t => Flow(cookie, PipelineTable.Forward, FlowPriority.Forward.TransitNextHop,
                 Family(v6: false).FromSource(PacketSource.Pod).InNetwork(network).EthDst(t.Mac.ToEthAddr()),

@@ -63,8 +63,8 @@ public static class UplinkFlows
         {
             // ARP and NDP requests from the LAN reach the pod itself, so allow its replies.
             flows.Add(Flow(cookie, PipelineTable.SpoofGuard, FlowPriority.SpoofGuard.OwnArpNd, address.IsV6
-                ? fromPod.Icmp6().Ipv6Src(address.ToNet()).IcmpV6Type(NdType.Advertisement).IcmpV6Code(0).NdTarget(address.ToNet())
-                : fromPod.Arp().ArpOp(2).ArpSpa(address.ToNet()).ArpSha(mac), Goto(PipelineTable.ArpNdResponder)));
+                ? fromPod.Icmp6().Ipv6Src(address.ToIPAddress()).IcmpV6Type(NdType.Advertisement).IcmpV6Code(0).NdTarget(address.ToIPAddress())
+                : fromPod.Arp().ArpOp(2).ArpSpa(address.ToIPAddress()).ArpSha(mac), Goto(PipelineTable.ArpNdResponder)));
             flows.Add(Flow(cookie, PipelineTable.ArpNdResponder, FlowPriority.ArpNdResponder.UplinkToPod, fromUplink.ArpNdRequestFor(address), toPod));
             if (!address.IsV6)
                 flows.Add(Flow(cookie, PipelineTable.ArpNdResponder, FlowPriority.ArpNdResponder.UplinkAnnouncement,

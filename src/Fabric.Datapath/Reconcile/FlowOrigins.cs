@@ -69,7 +69,7 @@ public sealed class FlowOrigins(IEnumerable<CauseRule> rules)
     /// <summary>Finds the owners of flows by their cookies. Only recently changed owners are known.</summary>
     public IEnumerable<PersistenceId> OwnersOf(IEnumerable<ulong> cookies)
     {
-        var causes = cookies.Select(c => Cookie.TryRead(c, out var cookie) ? (long)cookie.CauseSet : 0).ToHashSet();
+        var causes = cookies.Select(c => Cookie.TryRead(c, out var cookie) ? (long)cookie.OwnerId : 0).ToHashSet();
         return causes.Count == 0 ? [] : _byOwner.Keys.Concat(_recent.Keys).Where(o => causes.Contains(CookieCause.Of(o).Id));
     }
 

@@ -31,7 +31,7 @@ public interface IFlowSource
     IEnumerable<Meter> MetersOf(NodeState state) => [];
 
     /// <summary>The owners whose groups may differ between two states. Comparing with <see cref="NodeState.Initial"/> gives all groups.</summary>
-    IEnumerable<GroupUpdate> DiffGroups(NodeState before, NodeState now) => [];
+    IEnumerable<GroupUpdate> DiffGroups(NodeState before, NodeState after) => [];
 
     /// <summary>Removes the feature's learned flows and outdated groups from a dump of the bridge, so that they are not reported as drift.</summary>
     /// <returns>Learned flows to write again.</returns>

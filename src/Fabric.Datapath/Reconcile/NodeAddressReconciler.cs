@@ -66,9 +66,9 @@ public sealed class NodeAddressReconciler(Func<ImmutableArray<IpAddress>> readAd
         ImmutableArray<IpAddress> extra = [.. current.Except(LocalNodeAddresses.Of(bridge with { NodeAddresses = null })).Order()];
         if (extra.SequenceEqual(bridge.NodeAddresses ?? []))
             return;
-        var answer = await host.AskAsync(
+        var reply = await host.AskAsync(
             Bridge.Id(bridge.Bridge), new Bridge.Command.SetNodeAddresses(extra), new AskContext(CorrelationId.None, WriteTimeout));
-        if (answer is not AskResult.Replied)
-            log.LogWarning("the node's addresses can't be journalled; isolated pods can't reach the new ones until a retry succeeds: {Reason}", answer);
+        if (reply is not AskResult.Replied)
+            log.LogWarning("the node's addresses can't be journalled; isolated pods can't reach the new ones until a retry succeeds: {Reason}", reply);
     }
 }

@@ -9,7 +9,7 @@ namespace Fabric.Datapath.Reconcile;
 public sealed class NodeProjection(INodeJournal journal, EventCatalog catalog, HlcClock clock, params IEnumerable<CauseRule> causes)
 {
     /// <summary>A snapshot of the state is stored after this many events, so that recovery reads at most that many.</summary>
-    public const int SnapshotEvery = 10_000;
+    public const int EventsPerSnapshot = 10_000;
 
     private readonly SortedDictionary<long, List<TaskCompletionSource>> _waiting = [];
     private long _snapshotOrdering;
@@ -77,7 +77,7 @@ public sealed class NodeProjection(INodeJournal journal, EventCatalog catalog, H
                 }
             }
             Publish();
-            if (State.Ordering - Math.Max(_snapshotOrdering, _lastSnapshotAttempt) >= SnapshotEvery)
+            if (State.Ordering - Math.Max(_snapshotOrdering, _lastSnapshotAttempt) >= EventsPerSnapshot)
                 await TrySaveSnapshotAsync(cancellationToken);
         }
     }
@@ -133,8 +133,8 @@ public sealed class NodeProjection(INodeJournal journal, EventCatalog catalog, H
             return;
         await Journal.SaveSnapshotAsync(NodeStateSnapshot.Of(state), cancellationToken);
         _snapshotOrdering = state.Ordering;
-        if (SnapshotSaved is { } stored)
-            await stored(cancellationToken);
+        if (SnapshotSaved is { } onSaved)
+            await onSaved(cancellationToken);
     }
 
     private async Task CatchUpAsync(CancellationToken cancellationToken)

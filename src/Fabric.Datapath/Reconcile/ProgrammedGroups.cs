@@ -72,7 +72,7 @@ internal sealed class ProgrammedGroups(FlowPlan plan, ConnectionCleanup connecti
         UpdatesBetween(NodeState.Initial, state).Where(update => includes(update.Owner))
             .SelectMany(update => update.After, (update, group) => (update.Owner, group));
 
-    private IEnumerable<GroupUpdate> UpdatesBetween(NodeState before, NodeState now) => plan.Sources.SelectMany(source => source.DiffGroups(before, now));
+    private IEnumerable<GroupUpdate> UpdatesBetween(NodeState before, NodeState after) => plan.Sources.SelectMany(source => source.DiffGroups(before, after));
 }
 
 /// <summary>A change of groups, with the owner of each group that is set.</summary>

@@ -23,7 +23,7 @@ internal sealed class ReconcileLog(
 
     public void RecordChange(BridgeEvent.BridgeConfigured bridge, FlowChange change, DateTimeOffset sent, EventCause cause) =>
         Record(bridge, new FlowEvent.FlowsChanged(
-            [.. change.Removed.Select(f => f.Text.Id)], [.. change.Added.Select(f => f.Text.Id)], Reason(change), sent, time.GetUtcNow())
+            [.. change.Removed.Select(f => f.Text.Id)], [.. change.Added.Select(f => f.Text.Id)], DescribeOwners(change), sent, time.GetUtcNow())
         {
             // Include the texts of removed flows: compaction may drop the event that first stored them before it drops this one.
             Texts = [.. change.Added.Concat(change.Removed).Select(f => (f.Text.Id, f.Text.Text))],
@@ -132,7 +132,7 @@ internal sealed class ReconcileLog(
             ? new EventCause(request, null)
             : projection.Origins.CauseOf(owners);
 
-    private static string Reason(FlowChange change) =>
+    private static string DescribeOwners(FlowChange change) =>
         change.Owners.Length <= 3 ? string.Join(", ", change.Owners) : $"{change.Owners[0]} and {change.Owners.Length - 1} others";
 
     private void Record(BridgeEvent.BridgeConfigured bridge, FlowEvent e, EventCause cause) =>

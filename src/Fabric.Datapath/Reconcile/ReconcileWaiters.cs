@@ -99,9 +99,9 @@ internal sealed class ReconcileWaiters(NodeProjection projection, ISwitch ovs, R
     {
         if (port.IsDesired && !reconciler.IsDetachedEarly(waiter.Attachment))
             return waiter.Completion.TrySetCanceled();
-        var gone = reconciler.IsInSync
+        var isRemoved = reconciler.IsInSync
             && !reconciler.Programmed.HasAny(Port.Id(waiter.Attachment))
             && (waiter.Until == Until.NoFlows || reconciler.HasFlushed(waiter.Attachment) && !ovs.Ports.Values.Any(p => p.Attachment == waiter.Attachment));
-        return gone && waiter.Completion.TrySetResult(null);
+        return isRemoved && waiter.Completion.TrySetResult(null);
     }
 }

@@ -28,7 +28,7 @@ public sealed class Recovery(NodeProjection projection, IEntityHost host, IKerne
             host.Activate(Port.Id(attachment));
             if (port.Request!.BootId != bootId)
                 Tell(attachment, new Port.Command.Detach(attachment, "the machine was rebooted"), started);
-            else if (port.Request.MadeWith is { } primary && !state.Ports.ContainsKey(attachment with { IfName = primary }))
+            else if (port.Request.OwnerInterface is { } primary && !state.Ports.ContainsKey(attachment with { IfName = primary }))
                 Tell(attachment, new Port.Command.Detach(attachment, $"the ADD of {primary}, which requested this interface, did not complete"), started);
         }
         ReleaseLeakedAllocations(state, started);
@@ -57,7 +57,7 @@ public sealed class Recovery(NodeProjection projection, IEntityHost host, IKerne
     {
         foreach (var (pool, poolState) in state.Pools)
         {
-            foreach (var attachment in poolState.Allocator.Held.Keys.Where(a => !state.Ports.ContainsKey(a)))
+            foreach (var attachment in poolState.Allocator.Allocations.Keys.Where(a => !state.Ports.ContainsKey(a)))
             {
                 log.LogWarning("{Pool}: {Attachment} holds an address but is not attached; the address is released", pool, attachment);
                 host.Tell(pool, new AddressPool.Command.Release(attachment), CorrelationId.None, cause);
@@ -65,7 +65,7 @@ public sealed class Recovery(NodeProjection projection, IEntityHost host, IKerne
         }
         if (state.Bridge.Configured is not { } bridge)
             return;
-        foreach (var attachment in state.Bridge.Allocator.Held.Keys.Where(a => !state.Ports.ContainsKey(a)))
+        foreach (var attachment in state.Bridge.Allocator.Allocations.Keys.Where(a => !state.Ports.ContainsKey(a)))
         {
             log.LogWarning("bridge {Bridge}: {Attachment} holds an ofport but is not attached; the ofport is released", bridge.Bridge, attachment);
             host.Tell(Bridge.Id(bridge.Bridge), new Bridge.Command.ReleaseOfPort(attachment), CorrelationId.None, cause);

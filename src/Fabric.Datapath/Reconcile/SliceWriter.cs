@@ -48,9 +48,9 @@ public sealed class SliceWriter<TSlice, TEvent>(
     private async Task<string?> AppendAsync(TEvent change)
     {
         _unconfirmed = change;
-        var answer = await host.AskAsync(ClusterObserver.Id(source), new ClusterObserver.Observe(change), new AskContext(CorrelationId.None, WriteTimeout));
-        if (answer is not AskResult.Replied)
-            return answer is AskResult.Unavailable unavailable ? unavailable.Reason : $"{answer}";
+        var reply = await host.AskAsync(ClusterObserver.Id(source), new ClusterObserver.Observe(change), new AskContext(CorrelationId.None, WriteTimeout));
+        if (reply is not AskResult.Replied)
+            return reply is AskResult.Unavailable unavailable ? unavailable.Reason : $"{reply}";
         (_unconfirmed, _lastSequenceNr, State) = (null, change.SequenceNr, (TSlice)State.Apply(change));
         return null;
     }

@@ -7,16 +7,16 @@ namespace Fabric.Entities;
 public readonly record struct Cookie
 {
     /// <summary>The largest owner id: 48 bits.</summary>
-    public const ulong MaxCauseSet = (1UL << 48) - 1;
+    public const ulong MaxOwnerId = (1UL << 48) - 1;
 
     private const ulong Mark = 0xfUL << 60;
 
     /// <exception cref="ArgumentOutOfRangeException">The id has more than 48 bits.</exception>
-    public Cookie(FlowKind kind, ulong causeSet)
+    public Cookie(FlowKind kind, ulong ownerId)
     {
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(causeSet, MaxCauseSet);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(ownerId, MaxOwnerId);
         ArgumentOutOfRangeException.ThrowIfGreaterThan((byte)kind, (byte)15);
-        Value = Mark | (ulong)kind << 56 | causeSet;
+        Value = Mark | (ulong)kind << 56 | ownerId;
     }
 
     private Cookie(ulong value) => Value = value;
@@ -25,7 +25,7 @@ public readonly record struct Cookie
 
     public FlowKind Kind => (FlowKind)(Value >> 56 & 0xf);
 
-    public ulong CauseSet => Value & MaxCauseSet;
+    public ulong OwnerId => Value & MaxOwnerId;
 
     /// <summary>
     /// Reads a cookie found on the bridge; false when it does not carry Fabric's mark or uses reserved bits.

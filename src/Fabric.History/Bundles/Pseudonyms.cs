@@ -19,7 +19,7 @@ public sealed class Pseudonyms(byte[] key)
     private readonly Dictionary<(string Kind, string Name), string> _names = [];
 
     /// <param name="kind">The pseudonym's prefix: <c>pod</c>, <c>ns</c>, <c>node</c>.</param>
-    public string Name(string kind, string name)
+    public string MapName(string kind, string name)
     {
         if (name.Length == 0)
             return name;
@@ -29,7 +29,7 @@ public sealed class Pseudonyms(byte[] key)
     }
 
     /// <summary>Replaces a hexadecimal id by another of the same format.</summary>
-    public string Id(string id)
+    public string MapId(string id)
     {
         if (_names.TryGetValue(("id", id), out var cached))
             return cached;
@@ -41,7 +41,7 @@ public sealed class Pseudonyms(byte[] key)
         });
     }
 
-    public IpAddress Address(IpAddress address)
+    public IpAddress MapAddress(IpAddress address)
     {
         var bits = address.Bits;
         if (!address.IsV6)
@@ -54,19 +54,19 @@ public sealed class Pseudonyms(byte[] key)
         // An EUI-64 link-local address is rebuilt from the pseudonym of its MAC address. :: and multicast are not sensitive.
         return (ulong)(bits >> 64) switch
         {
-            0xFE80_0000_0000_0000 when ((ulong)bits >> 24 & 0xFFFF) == 0xFFFE => Mac(MacOf((ulong)bits)).LinkLocal(),
+            0xFE80_0000_0000_0000 when ((ulong)bits >> 24 & 0xFFFF) == 0xFFFE => MapMac(MacOf((ulong)bits)).LinkLocal(),
             0 => address,
             var high when high >> 54 == 0xFE80 >> 6 || high >> 56 == 0xFF => address,
             _ => IpAddress.V6(Scramble(address, 16, 64)),
         };
     }
 
-    public MacAddress Mac(MacAddress mac) => mac.IsMulticast || mac.Bits == 0 || mac.Bits >> 24 == FabricMacPrefix
+    public MacAddress MapMac(MacAddress mac) => mac.IsMulticast || mac.Bits == 0 || mac.Bits >> 24 == FabricMacPrefix
         ? mac
         : MacAddress.LocallyAdministered(BinaryPrimitives.ReadUInt64BigEndian(Hash("mac", mac.ToString())) & 0xFFFF_FFFF_FFFF);
 
     /// <summary>Replaces the id of an interned text that retention has dropped.</summary>
-    public long Number(long id) => BinaryPrimitives.ReadInt64BigEndian(Hash("text", $"{id}")) & long.MaxValue;
+    public long MapTextId(long id) => BinaryPrimitives.ReadInt64BigEndian(Hash("text", $"{id}")) & long.MaxValue;
 
     private static MacAddress MacOf(ulong interfaceId) =>
         new((interfaceId >> 40 ^ 0x02_0000) << 24 | interfaceId & 0xFF_FFFF);

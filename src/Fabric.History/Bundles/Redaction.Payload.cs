@@ -30,7 +30,7 @@ public sealed partial class Redaction
         return RedactValue(text, type, kind);
     }
 
-    internal long RedactFlowId(long id) => _textIds.GetValueOrDefault(id, pseudonyms.Number(id));
+    internal long RedactFlowId(long id) => _textIds.GetValueOrDefault(id, pseudonyms.MapTextId(id));
 
     private string RedactValue(string text, Sensitive kind) => kind switch
     {
@@ -56,7 +56,7 @@ public sealed partial class Redaction
         if (name.StartsWith("*.", StringComparison.Ordinal))
             return $"*.{RedactDomain(name[2..])}";
 
-        var redacted = string.Join('.', name.Split('.').Select(label => pseudonyms.Name("dns", label)));
+        var redacted = string.Join('.', name.Split('.').Select(label => pseudonyms.MapName("dns", label)));
         // A single label may be a common word, so don't register it for replacement in other texts.
         return name.Contains('.', StringComparison.Ordinal) ? _replacements[name] = redacted : redacted;
     }

@@ -45,7 +45,7 @@ public sealed partial class Redaction(Pseudonyms pseudonyms) : IJournalRewriter
     public string Redact(string text) => ReplaceParts(text, StackFrame(), part => CookieText().Replace(RedactText(part), RedactCookie), frame => frame.Value);
 
     /// <summary>Replaces a label value, even if it is a common word.</summary>
-    public string RedactLabel(string value) => pseudonyms.Name(GenericKind, value);
+    public string RedactLabel(string value) => pseudonyms.MapName(GenericKind, value);
 
     /// <summary>Replaces addresses and words outside the vocabulary. Learned names that are common words are kept.</summary>
     public string RedactIdentifier(string text) => RedactText(text, Replace.Unknown);
@@ -111,9 +111,9 @@ public sealed partial class Redaction(Pseudonyms pseudonyms) : IJournalRewriter
 
     private string RedactNode(string name) => MapName("node", name);
 
-    private string MapName(string kind, string name) => _replacements[name] = pseudonyms.Name(kind, name);
+    private string MapName(string kind, string name) => _replacements[name] = pseudonyms.MapName(kind, name);
 
-    private string RedactId(string id) => id.Length == 0 ? id : _replacements[id] = pseudonyms.Id(id);
+    private string RedactId(string id) => id.Length == 0 ? id : _replacements[id] = pseudonyms.MapId(id);
 
     // CONTAINER/IFNAME
     private string RedactAttachment(string text) =>
@@ -130,9 +130,9 @@ public sealed partial class Redaction(Pseudonyms pseudonyms) : IJournalRewriter
     {
         var bits = ulong.Parse(match.Groups["bits"].Value, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture);
         // The bridge's own flows keep their cause unless its name is replaced.
-        if (!Cookie.TryRead(bits, out var cookie) || cookie.Kind is FlowKind.Bridge or FlowKind.Gateway && !_causeIds.ContainsKey((long)cookie.CauseSet))
+        if (!Cookie.TryRead(bits, out var cookie) || cookie.Kind is FlowKind.Bridge or FlowKind.Gateway && !_causeIds.ContainsKey((long)cookie.OwnerId))
             return match.Value;
-        var cause = _causeIds.GetValueOrDefault((long)cookie.CauseSet, pseudonyms.Number((long)cookie.CauseSet) & (long)Cookie.MaxCauseSet);
+        var cause = _causeIds.GetValueOrDefault((long)cookie.OwnerId, pseudonyms.MapTextId((long)cookie.OwnerId) & (long)Cookie.MaxOwnerId);
         return $"cookie={new Cookie(cookie.Kind, (ulong)cause)}";
     }
 
@@ -141,7 +141,7 @@ public sealed partial class Redaction(Pseudonyms pseudonyms) : IJournalRewriter
     {
         var token = match.Value;
         if (match.Groups["mac"].Success && MacAddress.TryParse(token, null, out var mac))
-            return pseudonyms.Mac(mac).ToString();
+            return pseudonyms.MapMac(mac).ToString();
         if (match.Groups["ip"].Success)
             return RedactAddress(token);
         if (replace == Replace.Nothing)
@@ -151,11 +151,11 @@ public sealed partial class Redaction(Pseudonyms pseudonyms) : IJournalRewriter
         var word = _replacements.ContainsKey(token) ? token : token.TrimEnd('.');
         if (replace == Replace.UnknownAndNames && _replacements.TryGetValue(word, out var replacement))
             return replacement + token[word.Length..];
-        return (Vocabulary.Covers(word) ? word : pseudonyms.Name(GenericKind, word)) + token[word.Length..];
+        return (Vocabulary.Covers(word) ? word : pseudonyms.MapName(GenericKind, word)) + token[word.Length..];
     });
 
     private string RedactVtep(Match match) =>
-        $"{pseudonyms.Address(IpAddress.V4(uint.Parse(match.Value, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture))).Bits:x}";
+        $"{pseudonyms.MapAddress(IpAddress.V4(uint.Parse(match.Value, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture))).Bits:x}";
 
     /// <summary>Redacts ADDRESS or ADDRESS/PREFIX. If a CIDR has no host bits set, neither has its pseudonym.</summary>
     private string RedactAddress(string token)
@@ -164,7 +164,7 @@ public sealed partial class Redaction(Pseudonyms pseudonyms) : IJournalRewriter
         // In a sentence, punctuation may follow an IPv6 address.
         if (!IpAddress.TryParse(token.AsSpan(0, end), null, out var address))
             return token is [_, .., ':' or '.'] ? RedactAddress(token[..^1]) + token[^1] : token;
-        var redacted = pseudonyms.Address(address);
+        var redacted = pseudonyms.MapAddress(address);
         return Cidr.TryParse(token, null, out var cidr) ? $"{new Cidr(redacted, cidr.PrefixLength)}" : $"{redacted}{token[end..]}";
     }
 

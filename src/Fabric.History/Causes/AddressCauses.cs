@@ -97,7 +97,7 @@ public sealed class AddressCauses(NodeHistory history)
         {
             var block = state.BlockOf(address)!;
             string text;
-            if (state.Allocator.Holders.TryGetValue(address, out var owner))
+            if (state.Allocator.Owners.TryGetValue(address, out var owner))
                 text = $"{address} is held in {pool} for {owner}, which is not attached";
             else if (block.Subnet?.IsReserved(address) == true)
                 text = $"{address} is reserved in {block.Subnet}";

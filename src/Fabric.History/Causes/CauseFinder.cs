@@ -54,11 +54,11 @@ public sealed class CauseFinder(NodeHistory history)
     {
         if (!Cookie.TryRead(cookie, out var parsed))
             return null;
-        var id = (long)parsed.CauseSet;
+        var id = (long)parsed.OwnerId;
         foreach (var feature in InstalledFeatures.Of<IFlowOwner>().Where(f => f.Kind == parsed.Kind))
         {
-            if ((await feature.UnrecordedOwnersAsync(history, cancellationToken)).Where(s => CookieCause.Of(s).Id == id).ToList() is [var unnamed, ..])
-                return unnamed;
+            if ((await feature.UnrecordedOwnersAsync(history, cancellationToken)).Where(s => CookieCause.Of(s).Id == id).ToList() is [var unrecordedOwner, ..])
+                return unrecordedOwner;
         }
         var texts = await history.Journal.ReadTextsAsync([id], cancellationToken);
         return texts.TryGetValue(id, out var text) && text.StartsWith(CookieCause.Prefix, StringComparison.Ordinal)

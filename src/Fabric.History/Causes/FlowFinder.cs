@@ -75,14 +75,14 @@ public sealed class FlowFinder(NodeHistory history)
 
 /// <summary>Matching flows that have one cause.</summary>
 /// <param name="Owner">The entity that owns the flows; null if unknown.</param>
-/// <param name="Words">The owner's display name.</param>
+/// <param name="OwnerName">The owner's display name.</param>
 /// <param name="Chain">From the OpenFlow bundle that programmed the flows back to the request.</param>
-public sealed record FlowFinding(ImmutableArray<string> Flows, PersistenceId? Owner, [property: JsonPropertyName("words")] string Words, CauseChain Chain);
+public sealed record FlowFinding(ImmutableArray<string> Flows, PersistenceId? Owner, [property: JsonPropertyName("words")] string OwnerName, CauseChain Chain);
 
 /// <summary>The result of a <see cref="FlowQuery"/>.</summary>
 /// <param name="Findings">The flows that were on the bridge, by cause.</param>
-/// <param name="Others">How many further causes were omitted.</param>
+/// <param name="OmittedCount">How many further causes were omitted.</param>
 /// <param name="Remark">An explanation if no flow matched; otherwise null.</param>
 /// <param name="Drift">The newest event that reports such a flow as drift; null if there is none.</param>
 public sealed record FlowFindings(ImmutableArray<FlowFinding> Findings,
-    [property: JsonPropertyName("others")] int Others, string? Remark, CauseLink? Drift);
+    [property: JsonPropertyName("others")] int OmittedCount, string? Remark, CauseLink? Drift);

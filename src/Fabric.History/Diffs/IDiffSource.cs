@@ -12,7 +12,7 @@ public interface IDiffSource : IContribution
     bool? IsAbout(IEvent e, string subject);
 
     /// <summary>The counters whose changes <c>fabric replay</c> shows. Every state must yield the same counters.</summary>
-    IEnumerable<(string What, int Count)> Counts(NodeState state) => [];
+    IEnumerable<(string Label, int Count)> Counts(NodeState state) => [];
 }
 
 /// <summary>Lets a feature with its own journal add changes to <c>fabric diff</c>.</summary>

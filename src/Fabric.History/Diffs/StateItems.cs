@@ -27,7 +27,7 @@ internal static class StateItems
 
     private static IEnumerable<StateItem> Addresses(NodeState state) =>
         from pool in state.Pools
-        from allocation in pool.Value.Allocator.Holders
+        from allocation in pool.Value.Allocator.Owners
         let pod = state.Ports.GetValueOrDefault(allocation.Value)?.Request?.Pod
         select new StateItem("address", $"{pool.Key} {allocation.Key}", allocation.Key.ToString(),
             [("held by", pod?.ToString() ?? allocation.Value.ToString())], new CauseSelector(Port.Id(allocation.Value)), pod);

@@ -16,12 +16,12 @@ internal sealed class AttachmentEvents(INodeJournal journal, EventQuery query, E
         var found = new SortedDictionary<long, EventEnvelope>();
         foreach (var port in await PortsAsync(cancellationToken))
         {
-            var ofPort = new EventCriterion.InStream(port);
-            var events = await journal.FindAsync(new EventSearch(ofPort, Through: through), cancellationToken);
+            var inPortStream = new EventCriterion.InStream(port);
+            var events = await journal.FindAsync(new EventSearch(inPortStream, Through: through), cancellationToken);
             if (events.IsEmpty)
                 continue;
             var related = new EventCriterion.Any([
-                ofPort, new EventCriterion.PayloadContains($"\"{port.Key}\""),
+                inPortStream, new EventCriterion.PayloadContains($"\"{port.Key}\""),
                 .. events.Select(e => e.Correlation).Where(c => c != CorrelationId.None).Distinct().Select(c => new EventCriterion.CausedBy(c)),
             ]);
             var last = events[^1].Manifest.StartsWith("detached/", StringComparison.Ordinal) ? events[^1].Ordering + MaxRecordingLag : through;

@@ -14,7 +14,7 @@ public sealed class StreamTimes(INodeJournal journal, EventCatalog catalog)
     public async Task<Dictionary<AttachmentId, PortTimes>> ReadPortTimesAsync(NodeState state, CancellationToken cancellationToken)
     {
         var times = new Dictionary<AttachmentId, PortTimes>();
-        foreach (var attachment in state.Ports.Keys.Concat(state.Pools.Values.SelectMany(p => p.Allocator.Held.Keys)).Distinct())
+        foreach (var attachment in state.Ports.Keys.Concat(state.Pools.Values.SelectMany(p => p.Allocator.Allocations.Keys)).Distinct())
             times[attachment] = await ReadPortAsync(attachment, state.Ordering, cancellationToken);
         return times;
     }

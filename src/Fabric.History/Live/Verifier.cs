@@ -24,9 +24,9 @@ public sealed class Verifier(string journal, string database, string runDirector
             await Task.Delay(delay, time, cancellationToken);
         for (var passes = 1; passes < MaxPasses && !result.Differences.IsEmpty; passes++)
         {
-            var (ordering, previous) = (result.Ordering, result.Differences.Select(d => d with { Because = null }).ToHashSet());
+            var (ordering, previous) = (result.Ordering, result.Differences.Select(d => d with { Cause = null }).ToHashSet());
             var (recheck, _) = await CompareAsync(withCauses: true, cancellationToken);
-            result = recheck with { Differences = [.. recheck.Differences.Where(d => previous.Contains(d with { Because = null }))] };
+            result = recheck with { Differences = [.. recheck.Differences.Where(d => previous.Contains(d with { Cause = null }))] };
             if (result.Ordering == ordering)
                 break;
         }

@@ -177,7 +177,7 @@ public sealed partial class NodeHistory : IAsyncDisposable
         _journal.ScanAsync(from, through, visit, cancellationToken);
 
     /// <inheritdoc cref="SqliteNodeJournal.ReadAtPositionsAsync"/>
-    internal ValueTask<ImmutableArray<EventEnvelope>?> ReadEachAsync(IReadOnlyCollection<long> orderings, CancellationToken cancellationToken) =>
+    internal ValueTask<ImmutableArray<EventEnvelope>?> ReadAtPositionsAsync(IReadOnlyCollection<long> orderings, CancellationToken cancellationToken) =>
         _journal.ReadAtPositionsAsync(orderings, cancellationToken);
 
     internal ValueTask CopyAsync(string path, JournalRange range, IJournalRewriter? rewriter, CancellationToken cancellationToken) =>

@@ -16,7 +16,7 @@ namespace Fabric.History;
 /// </remarks>
 internal sealed class SnapshotInterval
 {
-    private const int CheckpointEvery = 16;
+    private const int EventsPerCheckpoint = 16;
 
     private static readonly FrozenDictionary<string, string> s_names =
         NodeEvents.Catalog.Declarations.Where(e => !e.IsDetail).ToFrozenDictionary(e => e.Manifest, e => e.Name, StringComparer.Ordinal);
@@ -44,7 +44,7 @@ internal sealed class SnapshotInterval
     {
         var (interval, existing, copies) = (new SnapshotInterval(start), new Dictionary<long, Attachment>(), new Dictionary<long, List<long>>());
         await history.ScanAsync(start + 1, through, header => interval.Add(header, existing, copies), cancellationToken);
-        var firstCopies = await history.ReadEachAsync([.. copies.Values.Select(stream => stream[0])], cancellationToken);
+        var firstCopies = await history.ReadAtPositionsAsync([.. copies.Values.Select(stream => stream[0])], cancellationToken);
         foreach (var (index, stream) in copies.Values.Index())
         {
             // Earlier formats store a feature's events as copies too.
@@ -55,7 +55,7 @@ internal sealed class SnapshotInterval
                 interval._otherEvents.AddRange(stream);
         }
         interval._otherEvents.Sort();
-        interval._checkpoints = new NodeState?[interval._otherEvents.Count / CheckpointEvery + 1];
+        interval._checkpoints = new NodeState?[interval._otherEvents.Count / EventsPerCheckpoint + 1];
         // Retention may have dropped events since, and the positions would differ.
         if (previousScan is not null && firstCopies is not null && start >= history.Extent.DroppedThrough)
         {
@@ -74,8 +74,8 @@ internal sealed class SnapshotInterval
         long[] missing = [.. existing.Where(a => a.Cached?.Count != a.Count).SelectMany(a => a.Attachment.Events.Take(a.Count))];
         long[] lastCopies = [.. _copies.Where(stream => stream[0] <= through).Select(stream => stream[CountThrough(stream, through) - 1])];
         if (await ReplayOthersAsync(history, decoder, CountThrough(_otherEvents, through), cancellationToken) is not { } state
-            || await history.ReadEachAsync(lastCopies, cancellationToken) is not { } copies
-            || await history.ReadEachAsync(missing, cancellationToken) is not { } events)
+            || await history.ReadAtPositionsAsync(lastCopies, cancellationToken) is not { } copies
+            || await history.ReadAtPositionsAsync(missing, cancellationToken) is not { } events)
         {
             return null;
         }
@@ -126,17 +126,17 @@ internal sealed class SnapshotInterval
     private async Task<NodeState?> ReplayOthersAsync(NodeHistory history, SharedDecoder decoder, int count, CancellationToken cancellationToken)
     {
         _checkpoints[0] ??= await SnapshotAsync(history, cancellationToken);
-        var checkpoint = Array.FindLastIndex(_checkpoints, count / CheckpointEvery, known => known is not null);
-        var applied = checkpoint * CheckpointEvery;
-        if (checkpoint < 0 || await history.ReadEachAsync(_otherEvents[applied..count], cancellationToken) is not { } events)
+        var checkpoint = Array.FindLastIndex(_checkpoints, count / EventsPerCheckpoint, known => known is not null);
+        var applied = checkpoint * EventsPerCheckpoint;
+        if (checkpoint < 0 || await history.ReadAtPositionsAsync(_otherEvents[applied..count], cancellationToken) is not { } events)
             return null;
         var state = _checkpoints[checkpoint]!;
         foreach (var e in events)
         {
             if (decoder.Decode(e) is { } known)
                 state = state.Apply(e, known);
-            if (++applied % CheckpointEvery == 0)
-                _checkpoints[applied / CheckpointEvery] = state;
+            if (++applied % EventsPerCheckpoint == 0)
+                _checkpoints[applied / EventsPerCheckpoint] = state;
         }
         return state;
     }

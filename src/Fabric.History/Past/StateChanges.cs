@@ -15,7 +15,7 @@ public static class StateChanges
         .. CountChanged("tunnels", before.Tunnels.Count + before.NetworkTunnels.Count, after.Tunnels.Count + after.NetworkTunnels.Count),
         .. CountChanged("virtual networks", before.Networks.Count, after.Networks.Count),
         .. InstalledFeatures.Of<IDiffSource>().SelectMany(feature => feature.Counts(before).Zip(feature.Counts(after)))
-            .SelectMany(count => CountChanged(count.First.What, count.First.Count, count.Second.Count)),
+            .SelectMany(count => CountChanged(count.First.Label, count.First.Count, count.Second.Count)),
         .. Changed("pod CIDRs", Text(before.PodCidrs), Text(after.PodCidrs)),
         .. Changed("drained", before.IsDrained, after.IsDrained),
         .. Changed("in the cluster", before.Removal is null, after.Removal is null),
@@ -42,7 +42,7 @@ public static class StateChanges
         return
         [
             .. Changed($"{pool}: block", BlocksOf(previous), BlocksOf(current)),
-            .. CountChanged($"{pool}: addresses held", previous?.Allocator.Held.Count ?? 0, current?.Allocator.Held.Count ?? 0),
+            .. CountChanged($"{pool}: addresses held", previous?.Allocator.Allocations.Count ?? 0, current?.Allocator.Allocations.Count ?? 0),
         ];
 
         static string? BlocksOf(AddressPool.State? state) => state is { Blocks.IsEmpty: false } ? state.ListBlocks() : null;
@@ -53,7 +53,7 @@ public static class StateChanges
         .. ReferenceEquals(before.Bridge.Configured, after.Bridge.Configured)
             ? []
             : (string[])[$"bridge {after.Bridge.Configured?.Bridge} configured"],
-        .. CountChanged("ofports held", before.Bridge.Allocator.Held.Count, after.Bridge.Allocator.Held.Count),
+        .. CountChanged("ofports held", before.Bridge.Allocator.Allocations.Count, after.Bridge.Allocator.Allocations.Count),
     ];
 
     private static IEnumerable<string> CountChanged(string label, int previous, int current) => previous == current ? [] : [$"{label} {previous} → {current}"];

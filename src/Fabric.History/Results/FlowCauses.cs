@@ -27,7 +27,7 @@ internal static class FlowCauses
     }
 
     /// <returns>0 if the cookie is not Fabric's, or has no cause.</returns>
-    public static ulong IdOf(ulong cookie) => Cookie.TryRead(cookie, out var parsed) ? parsed.CauseSet : 0;
+    public static ulong IdOf(ulong cookie) => Cookie.TryRead(cookie, out var parsed) ? parsed.OwnerId : 0;
 
     private static IEnumerable<PersistenceId> Entities(NodeState state) =>
     [

@@ -11,21 +11,21 @@ public static class FlowResults
     /// <param name="programmed">The flows that Fabric programmed, in ovs-ofctl syntax.</param>
     /// <exception cref="JournalException">The causes can't be read from the journal.</exception>
     public static async Task<FlowsResult> BuildAsync(
-        TimestampedState at, IEnumerable<string> programmed, INodeJournal journal, CancellationToken cancellationToken)
+        TimestampedState snapshot, IEnumerable<string> programmed, INodeJournal journal, CancellationToken cancellationToken)
     {
-        var drift = at.State.Drift;
+        var drift = snapshot.State.Drift;
         var missing = drift?.Found.Missing.ToHashSet() ?? [];
         var fabricFlows = programmed.Where(text => !missing.Contains(text)).Select(FlowText.Parse).ToArray();
-        var causes = await FlowCauses.FindAsync(journal, at.State, fabricFlows.Select(f => f.Cookie), cancellationToken);
-        var entries = fabricFlows.Select(f => (Flow: f, Entry: FabricEntry(f, at.State, causes)))
+        var causes = await FlowCauses.FindAsync(journal, snapshot.State, fabricFlows.Select(f => f.Cookie), cancellationToken);
+        var entries = fabricFlows.Select(f => (Flow: f, Entry: FabricEntry(f, snapshot.State, causes)))
             .Concat(drift?.Found.Found.Select(FlowText.Parse).Select(f => (Flow: f, Entry: ForeignEntry(f, drift.FoundAt))) ?? []);
-        return new FlowsResult(at.At, at.Node, at.State.Bridge.Configured?.Bridge,
+        return new FlowsResult(snapshot.At, snapshot.Node, snapshot.State.Bridge.Configured?.Bridge,
             [
                 .. entries.OrderBy(f => f.Flow.Table).ThenByDescending(f => f.Flow.Priority).ThenBy(f => f.Flow.Text, StringComparer.Ordinal)
                     .Select(f => f.Entry),
             ],
             drift is null ? null : new DriftInfo(drift.FoundAt, drift.Found.FoundCount, drift.Found.MissingCount, drift.Found.Missing),
-            at.AsOf);
+            snapshot.AsOf);
     }
 
     private static FlowEntry FabricEntry(FlowText flow, NodeState state, IReadOnlyDictionary<ulong, PersistenceId> causes)

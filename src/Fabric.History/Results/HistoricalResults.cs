@@ -41,15 +41,15 @@ public sealed class HistoricalResults
         moment.Time, moment.Ordering, JournalResults.Of(history.Path, history.Extent),
         moment.Gap is { } gap ? new GapInfo(gap.From, gap.To, gap.Reason) : null, null);
 
-    public async Task<PortsResult> PortsAsync(CancellationToken cancellationToken) =>
+    public async Task<PortsResult> GetPortsAsync(CancellationToken cancellationToken) =>
         PortResults.Ports(_snapshot, await _times.ReadPortTimesAsync(_snapshot.State, cancellationToken));
 
-    public async Task<IpsResult> IpsAsync(CancellationToken cancellationToken) =>
+    public async Task<IpsResult> GetIpsAsync(CancellationToken cancellationToken) =>
         PortResults.Ips(_snapshot, await _times.ReadPortTimesAsync(_snapshot.State, cancellationToken));
 
     /// <param name="network">A virtual network; null for the default one.</param>
     /// <exception cref="HistoryException">The node was not in that network.</exception>
-    public async Task<MeshResult> MeshAsync(string? network, CancellationToken cancellationToken)
+    public async Task<MeshResult> GetMeshAsync(string? network, CancellationToken cancellationToken)
     {
         var joined = network is null ? null
             : _snapshot.State.Networks.Values.FirstOrDefault(n => n.Network.Value == network)
@@ -60,7 +60,7 @@ public sealed class HistoricalResults
     }
 
     /// <exception cref="HistoryException">The journal has no membership data for that moment.</exception>
-    public async Task<MembersResult> MembersAsync(CancellationToken cancellationToken)
+    public async Task<MembersResult> GetMembersAsync(CancellationToken cancellationToken)
     {
         var members = await PastMembers.ReadAsync(_history.Journal, _snapshot.State.Ordering, cancellationToken)
             ?? throw new HistoryException($"the journal at {_history.Path} has no cluster membership at #{_snapshot.State.Ordering}: "
@@ -70,7 +70,7 @@ public sealed class HistoricalResults
             _snapshot.At, _snapshot.Node, null, PeerResults.Members(members.WithPodCidrs(_snapshot.State), members.State.Singleton?.Node), asOf);
     }
 
-    public async Task<FlowsResult> FlowsAsync(CancellationToken cancellationToken)
+    public async Task<FlowsResult> GetFlowsAsync(CancellationToken cancellationToken)
     {
         ImmutableSortedSet<long> programmed = _snapshot.State.Flows.Programmed;
         var texts = await _history.Journal.ReadTextsAsync(programmed, cancellationToken);

@@ -25,7 +25,7 @@ public static class PeerResults
                     t.Peer, t.PeerUid, t.Vteps, t.PodCidrs, states.GetValueOrDefault(t.Peer, "open"),
                     since.TryGetValue(t.Peer, out var changed) ? changed : null, bfd(t.Peer))),
             ], snapshot.AsOf);
-        return InstalledFeatures.Of<IMeshDetails>().Aggregate(mesh, (answer, feature) => feature.AddTo(answer, snapshot.State, network?.Network));
+        return InstalledFeatures.Of<IMeshDetails>().Aggregate(mesh, (result, feature) => feature.AddTo(result, snapshot.State, network?.Network));
     }
 
     /// <summary>The error text for a network that the node is not in.</summary>

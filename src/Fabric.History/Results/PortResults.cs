@@ -24,11 +24,11 @@ public static class PortResults
     {
         var allocator = pool.Allocator;
         var quarantined = allocator.Quarantined.Where(r => allocator.IsQuarantined(r.Key, snapshot.At)).ToArray();
-        var used = allocator.Holders.Select(h => new AddressEntry(
+        var used = allocator.Owners.Select(h => new AddressEntry(
             h.Key, "used", h.Value, snapshot.State.Ports.GetValueOrDefault(h.Value)?.Request?.Pod,
             times.GetValueOrDefault(h.Value)?.AddressSince.TryGetValue(h.Key, out var since) == true ? since : null));
         var entries = used.Concat(quarantined.Select(r => new AddressEntry(r.Key, "resting", null, null, r.Value)));
-        return new PoolEntry(id, pool.Blocks.FirstOrDefault()?.Cidr, allocator.Holders.Count, pool.CountFree(snapshot.At), quarantined.Length,
+        return new PoolEntry(id, pool.Blocks.FirstOrDefault()?.Cidr, allocator.Owners.Count, pool.CountFree(snapshot.At), quarantined.Length,
             [.. entries.OrderBy(e => e.Address)])
         {
             Blocks = pool.Blocks.Length > 1 ? [.. pool.Blocks.Select(block => block.Cidr)] : null,

@@ -34,7 +34,7 @@ public sealed class AddressHistory(NodeHistory history)
             {
                 var chain = await _causes.ExplainEventAsync(e, cancellationToken);
                 found.Add(new AddressAllocationPeriod(
-                    pool, allocated.Attachment, chain.Object, e.Envelope.WallTime, e.Ordering, null, null, null, allocated.EndedRest));
+                    pool, allocated.Attachment, chain.Object, e.Envelope.WallTime, e.Ordering, null, null, null, allocated.WasQuarantined));
             }
             else if (e.Event is PoolEvent.AddressReleased released && released.Address == address)
             {
@@ -44,7 +44,7 @@ public sealed class AddressHistory(NodeHistory history)
                     found.RemoveAt(found.Count - 1);
                 found.Add((assignment ?? new AddressAllocationPeriod(pool, released.Attachment, chain.Object, null, null, null, null, null, false)) with
                 {
-                    To = e.Envelope.WallTime, ToOrdering = e.Ordering, Why = await ReleaseReasonAsync(chain, cancellationToken),
+                    To = e.Envelope.WallTime, ToOrdering = e.Ordering, ReleaseReason = await ReleaseReasonAsync(chain, cancellationToken),
                 });
             }
         }
@@ -68,11 +68,11 @@ public sealed class AddressHistory(NodeHistory history)
 /// <param name="Pod">Null if the container runtime passed no pod name, or retention has dropped the request.</param>
 /// <param name="From">Null if retention has dropped the allocation event.</param>
 /// <param name="To">Null if the attachment still holds it.</param>
-/// <param name="Why">Why the address was released; null if it was not.</param>
-/// <param name="EndedRest">Whether the address's quarantine was cut short because the pool was exhausted.</param>
+/// <param name="ReleaseReason">Why the address was released; null if it was not.</param>
+/// <param name="WasQuarantined">Whether the address's quarantine was cut short because the pool was exhausted.</param>
 public sealed record AddressAllocationPeriod(PersistenceId Pool, AttachmentId Attachment, ObjectRef? Pod, DateTimeOffset? From, long? FromOrdering,
-    DateTimeOffset? To, long? ToOrdering, [property: JsonPropertyName("why")] string? Why,
-    [property: JsonPropertyName("endedRest")] bool EndedRest)
+    DateTimeOffset? To, long? ToOrdering, [property: JsonPropertyName("why")] string? ReleaseReason,
+    [property: JsonPropertyName("endedRest")] bool WasQuarantined)
 {
     /// <summary>Set only if the response covers several nodes.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]

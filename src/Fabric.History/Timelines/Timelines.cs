@@ -133,7 +133,7 @@ public sealed class Timelines(NodeHistory history)
     {
         var texts = await history.Journal.ReadTextsAsync([.. changed.Added, .. changed.Removed], cancellationToken);
         return texts.Values.Any(t => Flow.TryParse(t, out var flow, out _) && Entities.Cookie.TryRead(flow.Cookie, out var cookie)
-            && cookie.CauseSet == cause);
+            && cookie.OwnerId == cause);
     }
 
     // Use the time at which the switch confirmed a bundle, because its event is written later.
@@ -163,9 +163,9 @@ public sealed class Timelines(NodeHistory history)
 /// <summary>One attempt to attach or to detach a pod's interface, from the request to its end.</summary>
 /// <param name="Operation"><c>attach</c> or <c>detach</c>.</param>
 /// <param name="Failure">Why it failed; null if it did not.</param>
-/// <param name="IsOver">False if the attempt was still in progress at the journal's end.</param>
+/// <param name="IsFinished">False if the attempt was still in progress at the journal's end.</param>
 public sealed record TimelineAttempt(AttachmentId Attachment, ObjectRef? Pod, string Operation, CorrelationId Correlation, DateTimeOffset Began,
-    ImmutableArray<TimelineStage> Stages, string? Failure, [property: JsonPropertyName("isOver")] bool IsOver)
+    ImmutableArray<TimelineStage> Stages, string? Failure, [property: JsonPropertyName("isOver")] bool IsFinished)
 {
     /// <summary>From the request to the last stage.</summary>
     public double Milliseconds => Stages[^1].Milliseconds;
@@ -173,5 +173,5 @@ public sealed record TimelineAttempt(AttachmentId Attachment, ObjectRef? Pod, st
 
 /// <summary>A stage that an attempt reached.</summary>
 /// <param name="Milliseconds">Since the request.</param>
-/// <param name="Took">Milliseconds since the stage before.</param>
-public sealed record TimelineStage(string Name, double Milliseconds, [property: JsonPropertyName("took")] double Took, long Ordering, string Text);
+/// <param name="DurationMs">Milliseconds since the stage before.</param>
+public sealed record TimelineStage(string Name, double Milliseconds, [property: JsonPropertyName("took")] double DurationMs, long Ordering, string Text);

@@ -37,7 +37,7 @@ public sealed class ExchangeSimulator(IPacketTracer tracer)
             if (!results[^1].IsAnswered)
                 break;
         }
-        return (results[^1].IsAnswered ? results[0] : results[^1]) with { Destination = destination, Endpoints = results.ToImmutable() };
+        return (results[^1].IsAnswered ? results[0] : results[^1]) with { Destination = destination, EndpointExchanges = results.ToImmutable() };
     }
 
     private async ValueTask<Exchange> SimulateEndpointAsync(
@@ -203,7 +203,7 @@ public sealed record Exchange(string? NotSentReason, PacketPath? Packet, PacketP
     public Destination Destination { get; init; } = Destination.Untranslated;
 
     /// <summary>The exchanges with the destination's endpoints, up to the first one that does not answer.</summary>
-    public ImmutableArray<Exchange> Endpoints { get; init; } = [];
+    public ImmutableArray<Exchange> EndpointExchanges { get; init; } = [];
 
     /// <summary>False if source or target is on none of the nodes.</summary>
     public bool HasSourceAndTarget => NotSentReason is null || !Destination.Findings.IsEmpty;

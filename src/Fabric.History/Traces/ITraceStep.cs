@@ -35,14 +35,14 @@ public interface ITraceStep : IContribution
 
     /// <summary>Adds the feature's explanation to a packet's outcome on one bridge.</summary>
     /// <param name="packet">The packet as it left the bridge; as it arrived, if it was dropped.</param>
-    PacketOutcome Explain(PacketOutcome end, Packet packet, TracedEndpoints ends) => end;
+    PacketOutcome Explain(PacketOutcome outcome, Packet packet, TracedEndpoints ends) => outcome;
 
     /// <summary>Adjusts a packet that arrives from another node: at the tunnel port, or on a direct path at the gateway port.</summary>
     /// <param name="sender">Null if the sending node's journal is not available.</param>
     Packet AdjustArrival(Packet packet, PeerPath path, PastNode node, PastNode? sender) => packet;
 
     /// <summary>Adjusts the reply to the packet that left the last bridge as <paramref name="sent"/>.</summary>
-    Packet AdjustReply(PacketOutcome end, Packet sent, Packet reply) => reply;
+    Packet AdjustReply(PacketOutcome outcome, Packet sent, Packet reply) => reply;
 
     /// <summary>Describes a flow's purpose more precisely than its owner's name does; null if the feature can't.</summary>
     string? Describe(Flow flow, PastNode node, TracedEndpoints? ends) => null;

@@ -7,14 +7,14 @@ namespace Fabric.History;
 /// <param name="Pod">NAMESPACE/NAME; null if it is an address.</param>
 public sealed record PacketEndpoint(string? Pod, IpAddress? Address)
 {
-    public static bool TryParse(string text, [NotNullWhen(true)] out PacketEndpoint? end)
+    public static bool TryParse(string text, [NotNullWhen(true)] out PacketEndpoint? endpoint)
     {
-        end = null;
+        endpoint = null;
         if (IpAddress.TryParse(text, null, out var address))
-            end = new PacketEndpoint(null, address);
+            endpoint = new PacketEndpoint(null, address);
         else if (text.Split('/') is [{ Length: > 0 }, { Length: > 0 }])
-            end = new PacketEndpoint(text, null);
-        return end is not null;
+            endpoint = new PacketEndpoint(text, null);
+        return endpoint is not null;
     }
 
     /// <summary>Whether the port belongs to this pod or has this address.</summary>

@@ -11,7 +11,7 @@ namespace Fabric.History;
 /// </remarks>
 public static class PacketLocator
 {
-    private sealed record End(PastNode? Node, AttachmentId? Id, PortState? Port, IpAddress Address);
+    private sealed record LocatedEndpoint(PastNode? Node, AttachmentId? Id, PortState? Port, IpAddress Address);
 
     /// <returns>The ingress port and both addresses; null if they can't be resolved, with the reason in <paramref name="error"/>.</returns>
     public static (PacketLocation From, IpAddress Source, IpAddress Target, AttachmentId? TargetAttachment)? Find(
@@ -43,21 +43,21 @@ public static class PacketLocator
         return null;
     }
 
-    private static ImmutableArray<End> FindEndpoints(ImmutableArray<PastNode> nodes, PacketEndpoint end)
+    private static ImmutableArray<LocatedEndpoint> FindEndpoints(ImmutableArray<PastNode> nodes, PacketEndpoint endpoint)
     {
-        ImmutableArray<End> attached =
+        ImmutableArray<LocatedEndpoint> attached =
         [
             .. from node in nodes
             from port in node.State.Ports
-            where port.Value.IsDesired && port.Value.OfPort is not null && end.Matches(port.Value)
+            where port.Value.IsDesired && port.Value.OfPort is not null && endpoint.Matches(port.Value)
             // A pod has one interface on the default network; prefer that one.
             orderby port.Value.Request!.Virtual is null ? 0 : 1
             from address in port.Value.Addresses
-            where end.Address is null || address.Address == end.Address
+            where endpoint.Address is null || address.Address == endpoint.Address
             orderby address.Address.IsV6
-            select new End(node, port.Key, port.Value, address.Address),
+            select new LocatedEndpoint(node, port.Key, port.Value, address.Address),
         ];
-        return attached.IsEmpty && end.Address is { } bareAddress ? [new End(null, null, null, bareAddress)] : attached;
+        return attached.IsEmpty && endpoint.Address is { } bareAddress ? [new LocatedEndpoint(null, null, null, bareAddress)] : attached;
     }
 
     /// <summary>
@@ -66,14 +66,14 @@ public static class PacketLocator
     private static bool IsPodAddress(ImmutableArray<PastNode> nodes, IpAddress address) => nodes.Any(n =>
         n.State.IsRoutedLocally(address) && !GatewayLayout.Addresses(n.State.PodCidrs).Any(local => local.Value == address));
 
-    private static bool SameNetwork(End first, End second) => first.Port is null || second.Port is null
+    private static bool SameNetwork(LocatedEndpoint first, LocatedEndpoint second) => first.Port is null || second.Port is null
         || first.Port.Request!.Virtual?.Network == second.Port.Request!.Virtual?.Network;
 
     /// <summary>Whether the cluster router connects the endpoint's network to others.</summary>
-    private static bool IsRouted(End end) =>
-        end.Port?.Request!.Virtual is { } virtualPort && end.Node!.State.Networks.GetValueOrDefault(virtualPort.Network)?.IsRouted == true;
+    private static bool IsRouted(LocatedEndpoint endpoint) =>
+        endpoint.Port?.Request!.Virtual is { } virtualPort && endpoint.Node!.State.Networks.GetValueOrDefault(virtualPort.Network)?.IsRouted == true;
 
-    private static PacketLocation? FindIngress(ImmutableArray<PastNode> nodes, End source, End target)
+    private static PacketLocation? FindIngress(ImmutableArray<PastNode> nodes, LocatedEndpoint source, LocatedEndpoint target)
     {
         if (source.Port is { } port)
         {
@@ -94,7 +94,7 @@ public static class PacketLocator
     public static string DisplayNameOf(AttachmentId id, PortState port) =>
         port.Request?.Pod is { } pod ? $"pod {pod}" : $"container {id.Container}";
 
-    private static string NotAttachedMessage(PacketEndpoint end, ImmutableArray<PastNode> nodes) => $"{end} is not attached to {Names(nodes)}";
+    private static string NotAttachedMessage(PacketEndpoint endpoint, ImmutableArray<PastNode> nodes) => $"{endpoint} is not attached to {Names(nodes)}";
 
     private static string Names(ImmutableArray<PastNode> nodes) => string.Join(", ", nodes.Select(n => n.Name));
 

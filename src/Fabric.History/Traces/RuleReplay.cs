@@ -4,19 +4,19 @@ namespace Fabric.History;
 
 /// <summary>A packet's outcome, valid from one moment on.</summary>
 /// <param name="Flip">The event that caused this outcome; null for the initial outcome.</param>
-public sealed record RuleResult(Exchange Exchange, VerdictFlip? Flip)
+public sealed record ReplayedOutcome(Exchange Exchange, VerdictFlip? Flip)
 {
     public DateTimeOffset From { get; init; } = Flip?.Event.Envelope.Hlc.Time ?? DateTimeOffset.MinValue;
 }
 
 /// <summary>
-/// Evaluates many packets in one pass over the journals. Unlike <see cref="Verdicts"/>, it also reports when only the reason for a verdict changes.
+/// Evaluates many packets in one pass over the journals. Unlike <see cref="VerdictReplay"/>, it also reports when only the reason for a verdict changes.
 /// </summary>
 public static class RuleReplay
 {
     /// <param name="since">A journal that begins later contributes its oldest state.</param>
     /// <returns>For each packet its results, oldest first.</returns>
-    public static async Task<Dictionary<PacketQuery, List<RuleResult>>> RunAsync(IEnumerable<NodeHistory> histories, IEnumerable<PacketQuery> packets,
+    public static async Task<Dictionary<PacketQuery, List<ReplayedOutcome>>> RunAsync(IEnumerable<NodeHistory> histories, IEnumerable<PacketQuery> packets,
         DateTimeOffset since, DateTimeOffset? until, CancellationToken cancellationToken)
     {
         var timelines = new List<NodeTimeline>();
@@ -40,23 +40,23 @@ public static class RuleReplay
         }
     }
 
-    private static async Task<Dictionary<PacketQuery, List<RuleResult>>> ReplayAsync(
+    private static async Task<Dictionary<PacketQuery, List<ReplayedOutcome>>> ReplayAsync(
         List<NodeTimeline> timelines, PacketQuery[] packets, CancellationToken cancellationToken)
     {
         var (simulator, latest) = (new ExchangeSimulator(new RecordedTracer()), new Exchange[packets.Length]);
-        var results = new Dictionary<PacketQuery, List<RuleResult>>();
+        var results = new Dictionary<PacketQuery, List<ReplayedOutcome>>();
         foreach (var (index, packet) in packets.Index())
             results[packet] =
-                [new RuleResult(latest[index] = await simulator.SimulateAsync(Verdicts.NodesOf(timelines), packet, cancellationToken), null)];
-        while (Verdicts.Earliest(timelines) is { } timeline)
+                [new ReplayedOutcome(latest[index] = await simulator.SimulateAsync(VerdictReplay.NodesOf(timelines), packet, cancellationToken), null)];
+        while (VerdictReplay.Earliest(timelines) is { } timeline)
         {
             var (e, before) = (timeline.Next!, timeline.Node);
             await timeline.ApplyAsync(cancellationToken);
             foreach (var (index, packet) in packets.Index())
             {
-                if (!Verdicts.MayChangeVerdict(e.Event, before, timeline, latest[index], packet))
+                if (!VerdictReplay.MayChangeVerdict(e.Event, before, timeline, latest[index], packet))
                     continue;
-                var (nodes, last) = (Verdicts.NodesOf(timelines), latest[index]);
+                var (nodes, last) = (VerdictReplay.NodesOf(timelines), latest[index]);
                 var current = latest[index] = await simulator.SimulateAsync(nodes, packet, cancellationToken);
                 if (current.ToString() != last.ToString())
                     results[packet].Add(new(current,
@@ -65,7 +65,7 @@ public static class RuleReplay
         }
         // The reason for a drop can change while the flow stays the same.
         foreach (var (packet, outcomes) in results.Where(result => !result.Value[^1].Exchange.IsAnswered))
-            outcomes[^1] = outcomes[^1] with { Exchange = await simulator.SimulateAsync(Verdicts.NodesOf(timelines), packet, cancellationToken) };
+            outcomes[^1] = outcomes[^1] with { Exchange = await simulator.SimulateAsync(VerdictReplay.NodesOf(timelines), packet, cancellationToken) };
         return results;
     }
 }

@@ -15,7 +15,7 @@ public sealed class TraceReport(IReadOnlyDictionary<NodeName, NodeHistory> histo
     public async Task<TraceResult> BuildAsync(
         PacketQuery query, Exchange exchange, ImmutableArray<TracedNode> nodes, string tracerName, CancellationToken cancellationToken)
     {
-        var answer = new TraceResult(query.ToString(), tracerName, nodes, exchange.HasArrived, exchange.IsAnswered, exchange.ToString(),
+        var result = new TraceResult(query.ToString(), tracerName, nodes, exchange.HasArrived, exchange.IsAnswered, exchange.ToString(),
             await DescribePathAsync(exchange.Packet, exchange.Ends, cancellationToken),
             await DescribePathAsync(exchange.Reply, exchange.Ends, cancellationToken),
             await FindCauseAsync(exchange, cancellationToken))
@@ -24,7 +24,7 @@ public sealed class TraceReport(IReadOnlyDictionary<NodeName, NodeHistory> histo
             Warnings = [.. (exchange.Packet?.Hops ?? []).Select(hop => hop.Node).DistinctBy(n => n.Name)
                 .Where(n => n.Conntrack is { IsFull: false, Fault: not null }).Select(n => $"{n.Name}: {n.Conntrack!.Fault}")],
         };
-        return ITraceStep.All.Aggregate(answer, (current, step) => step.AddTo(current, exchange));
+        return ITraceStep.All.Aggregate(result, (current, step) => step.AddTo(current, exchange));
     }
 
     /// <summary>The cause chain of the flow that dropped the packet or its reply; null if no recorded flow did.</summary>
@@ -35,12 +35,12 @@ public sealed class TraceReport(IReadOnlyDictionary<NodeName, NodeHistory> histo
             if (await step.FindCauseAsync(exchange, histories, cancellationToken) is { } cause)
                 return cause;
         }
-        if (exchange.Fault is not PacketOutcome.Dropped { Verdict.Flow: { } flow, ConntrackFault: null } end)
+        if (exchange.Fault is not PacketOutcome.Dropped { Verdict.Flow: { } flow, ConntrackFault: null } dropped)
             return null;
-        var history = histories[end.Node.Name];
-        return end.Node.State.Drift is { } drift && drift.Found.Found.Any(f => Flow.TryParse(f, out var found, out _) && found.Key == flow.Key)
-            ? await FindDriftEventAsync(history, end.Node, cancellationToken)
-            : (await new CauseFinder(history).ExplainFlowAsync(flow.ToString(), flow.Cookie, end.Node.State, cancellationToken)).Chain;
+        var history = histories[dropped.Node.Name];
+        return dropped.Node.State.Drift is { } drift && drift.Found.Found.Any(f => Flow.TryParse(f, out var found, out _) && found.Key == flow.Key)
+            ? await FindDriftEventAsync(history, dropped.Node, cancellationToken)
+            : (await new CauseFinder(history).ExplainFlowAsync(flow.ToString(), flow.Cookie, dropped.Node.State, cancellationToken)).Chain;
     }
 
     /// <summary>Returns the event that detected a foreign flow. The journal can't know who added the flow.</summary>
@@ -89,15 +89,15 @@ public sealed class TraceReport(IReadOnlyDictionary<NodeName, NodeHistory> histo
 }
 
 /// <summary>The output of <c>fabric trace</c>.</summary>
-/// <param name="Question">A description of the traced packet.</param>
+/// <param name="Query">A description of the traced packet.</param>
 /// <param name="Evaluator">The tracer that evaluated the flows.</param>
 /// <param name="Verdict">The outcome in one sentence.</param>
 /// <param name="Packet">Null if no packet could be traced; <paramref name="Verdict"/> gives the reason.</param>
-/// <param name="Answer">Null if the packet did not arrive.</param>
+/// <param name="Reply">Null if the packet did not arrive.</param>
 /// <param name="Cause">The cause chain of the flow that dropped the packet or its reply; null if no recorded flow did.</param>
-public sealed record TraceResult([property: JsonPropertyName("question")] string Question, [property: JsonPropertyName("judge")] string Evaluator,
+public sealed record TraceResult([property: JsonPropertyName("question")] string Query, [property: JsonPropertyName("judge")] string Evaluator,
     ImmutableArray<TracedNode> Nodes, bool HasArrived, bool IsAnswered,
-    string Verdict, TracedPath? Packet, [property: JsonPropertyName("answer")] TracedPath? Answer, CauseChain? Cause) : ExtensibleResult
+    string Verdict, TracedPath? Packet, [property: JsonPropertyName("answer")] TracedPath? Reply, CauseChain? Cause) : ExtensibleResult
 {
     /// <summary>Describes the target Service; the traced packet goes to one of its endpoints. Null if the flows selected none.</summary>
     public string? Service { get; init; }
@@ -116,8 +116,8 @@ public sealed record TraceResult([property: JsonPropertyName("question")] string
 public sealed record TracedNode(NodeName Node, long Ordering, DateTimeOffset Time, HistoryGap? Gap);
 
 /// <summary>The path of the packet or of its reply.</summary>
-/// <param name="End">A description of the outcome.</param>
-public sealed record TracedPath(ImmutableArray<TracedHop> Hops, [property: JsonPropertyName("end")] string End);
+/// <param name="Outcome">A description of the outcome.</param>
+public sealed record TracedPath(ImmutableArray<TracedHop> Hops, [property: JsonPropertyName("end")] string Outcome);
 
 /// <summary>The path through one node's bridge.</summary>
 /// <param name="Out">The output port; null if the packet did not leave the bridge.</param>

@@ -36,10 +36,10 @@ public static class WhyReport
 /// <param name="Since">The start of the period, or the time of the first verdict after both source and target existed.</param>
 /// <param name="Before">The verdict at the start.</param>
 /// <param name="Now">The verdict at the end.</param>
-/// <param name="HasPacket">False if the source or target is on none of these nodes at the end.</param>
+/// <param name="HasSourceAndTarget">False if the source or target is on none of these nodes at the end.</param>
 /// <param name="Events">The number of events replayed.</param>
-public sealed record WhyResult([property: JsonPropertyName("question")] string Question, DateTimeOffset Since, string Before,
-    bool WasAnswered, string Now, bool IsAnswered, [property: JsonPropertyName("hasPacket")] bool HasPacket,
+public sealed record WhyResult([property: JsonPropertyName("question")] string Query, DateTimeOffset Since, string Before,
+    bool WasAnswered, string Now, bool IsAnswered, [property: JsonPropertyName("hasPacket")] bool HasSourceAndTarget,
     long Events, ImmutableArray<WhyFlip> Flips, ImmutableArray<HistoryGap> Gaps) : ExtensibleResult
 {
     /// <summary>Notes from features on the final verdict, one sentence each.</summary>
@@ -59,13 +59,13 @@ public sealed record WhyResult([property: JsonPropertyName("question")] string Q
 
 /// <summary>An event that changed the verdict.</summary>
 /// <param name="Time">The event's HLC time.</param>
-/// <param name="IsForBetter">Whether packets were answered from then on.</param>
-/// <param name="WasBrief">Whether the verdict was transient, and ended with this event.</param>
+/// <param name="IsRecovery">Whether packets were answered from then on.</param>
+/// <param name="WasTransient">Whether the verdict was transient, and ended with this event.</param>
 /// <param name="IsDecisive">Whether this event caused the final verdict.</param>
 /// <param name="Verdict">The new verdict.</param>
 /// <param name="Cause">The cause chain, starting with this event.</param>
 /// <param name="Remedy">A suggested fix; null if none is needed or known.</param>
 /// <param name="Confirmed">Whether Open vSwitch gave the same verdicts for the flows before and after the event; null if not checked.</param>
 public sealed record WhyFlip(DateTimeOffset Time, NodeName Node, long Ordering,
-    [property: JsonPropertyName("isForBetter")] bool IsForBetter, [property: JsonPropertyName("wasBrief")] bool WasBrief, bool IsDecisive,
+    [property: JsonPropertyName("isForBetter")] bool IsRecovery, [property: JsonPropertyName("wasBrief")] bool WasTransient, bool IsDecisive,
     string Verdict, CauseChain Cause, string? Remedy, bool? Confirmed);

@@ -101,7 +101,7 @@ internal sealed partial class ArchiveApi(SegmentCatalog catalog, SegmentReceiver
             _ => throw new ArchiveException(HttpStatusCode.NotFound, $"unknown route {request.Method} {request.Path}; run the agents' version on the server"),
         };
 
-        async Task WriteAsync<T>(Task<T> answer, JsonTypeInfo<T> type) => await context.Response.WriteAsJsonAsync(await answer, type, null, cancellationToken);
+        async Task WriteAsync<T>(Task<T> result, JsonTypeInfo<T> type) => await context.Response.WriteAsJsonAsync(await result, type, null, cancellationToken);
     }
 
     private async Task ReceiveAsync(HttpRequest request, CancellationToken cancellationToken)

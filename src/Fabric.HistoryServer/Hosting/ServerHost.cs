@@ -65,7 +65,7 @@ internal static class ServerHost
         var (users, registration) = (services.GetRequiredService<UserApi>(), services.GetRequiredService<ApiRegistration>());
         kestrel.Listen(options.Users.Address, Serve(users.HandleAsync,
             () => registration.FrontProxy?.TlsOptions(options.TlsFolder) ?? throw new IOException("the front-proxy CA has not been loaded yet")));
-        kestrel.ListenUnixSocket(services.GetRequiredService<QueryRunner>().Socket, Serve(users.HandleCommandAsync, null));
+        kestrel.ListenUnixSocket(services.GetRequiredService<QueryRunner>().Socket, Serve(users.HandleChildRequestAsync, null));
     }
 
     /// <summary>Binds a handler to one listener, so that it gets only requests which that listener has authenticated.</summary>

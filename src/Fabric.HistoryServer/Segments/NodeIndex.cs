@@ -19,7 +19,7 @@ internal sealed class NodeIndex(IObjectStore store)
     public Task AddAsync(SegmentHeader header, bool indexAllPods, CancellationToken cancellationToken)
     {
         var node = string.Join($"/{IndexTerms.Terminator}", header.Id.Node.Value.Chunk(MaxNamePart).Select(part => new string(part)));
-        return Parallel.ForEachAsync(header.Added.Union(indexAllPods ? header.Present : []),
+        return Parallel.ForEachAsync(header.AddedTerms.Union(indexAllPods ? header.InitialTerms : []),
             new ParallelOptions { MaxDegreeOfParallelism = SegmentCatalog.Parallelism, CancellationToken = cancellationToken },
             async (term, token) => await store.PutAsync($"{Folder}{DayOf(header.Id.From)}/{term}{IndexTerms.Terminator}{node}", [], token));
     }

@@ -56,8 +56,8 @@ internal sealed class SegmentCatalog(IObjectStore store, TimeProvider time) : IS
         }
 
         var (first, last) = (nodes.Values.Min(node => node.First), nodes.Values.Max(node => node.Last));
-        var shorter = nodes.Values.Select(node => new NodeHours(node.Node, node.First > first ? node.First : null, node.Last < last ? node.Last : null));
-        return new NodeList([.. nodes.Keys], [.. shorter.Where(node => (node.First ?? node.Last) is not null)]);
+        var partialRanges = nodes.Values.Select(node => new NodeHours(node.Node, node.First > first ? node.First : null, node.Last < last ? node.Last : null));
+        return new NodeList([.. nodes.Keys], [.. partialRanges.Where(node => (node.First ?? node.Last) is not null)]);
     }
 
     public async Task<SegmentList> ListAsync(NodeName node, DateTimeOffset? since, DateTimeOffset? until, CancellationToken cancellationToken)

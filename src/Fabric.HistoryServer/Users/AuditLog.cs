@@ -12,8 +12,8 @@ internal sealed partial class AuditLog(ServerMetrics metrics, ILogger<AuditLog> 
     public void RecordQuery(string user, string? ns, IEnumerable<string> arguments)
     {
         metrics.CountQuery(isTeam: ns is not null);
-        var (quotedUser, scope, question) = (Quote(user), Quote(ns ?? "*"), string.Join(',', arguments.Select(Quote)));
-        LogQuery(quotedUser, scope, question);
+        var (quotedUser, scope, query) = (Quote(user), Quote(ns ?? "*"), string.Join(',', arguments.Select(Quote)));
+        LogQuery(quotedUser, scope, query);
     }
 
     /// <inheritdoc cref="RecordQuery"/>

@@ -23,8 +23,8 @@ internal sealed class FrontProxy
         try
         {
             _authorities.ImportFromPem(data.GetValueOrDefault("requestheader-client-ca-file"));
-            (_allowedNames, _userHeaders, _uidHeaders) = (List("allowed-names"), List("username-headers"), List("uid-headers"));
-            (_groupHeaders, _extraPrefixes) = (List("group-headers"), List("extra-headers-prefix"));
+            (_allowedNames, _userHeaders, _uidHeaders) = (ReadList("allowed-names"), ReadList("username-headers"), ReadList("uid-headers"));
+            (_groupHeaders, _extraPrefixes) = (ReadList("group-headers"), ReadList("extra-headers-prefix"));
         }
         catch (Exception e) when (e is CryptographicException or JsonException or InvalidOperationException)
         {
@@ -34,7 +34,7 @@ internal sealed class FrontProxy
         if (_authorities.Count == 0 || _userHeaders.Length == 0)
             throw new IOException("the API server has no aggregation layer: give it the options --requestheader-… and --proxy-client-…");
 
-        string[] List(string key) => JsonElement.Parse(data.GetValueOrDefault($"requestheader-{key}", "null")) is { ValueKind: not JsonValueKind.Null } list
+        string[] ReadList(string key) => JsonElement.Parse(data.GetValueOrDefault($"requestheader-{key}", "null")) is { ValueKind: not JsonValueKind.Null } list
             ? [.. list.EnumerateArray().Select(item => $"{item}")]
             : [];
     }

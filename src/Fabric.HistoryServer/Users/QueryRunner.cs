@@ -34,7 +34,7 @@ internal sealed partial class QueryRunner(UserApiOptions options, TimeProvider t
         var folder = _folder.CreateSubdirectory($"{Guid.NewGuid():n}");
         try
         {
-            using var process = Process.Start(StartInfo(query, team, node, folder.FullName))!;
+            using var process = Process.Start(CreateStartInfo(query, team, node, folder.FullName))!;
             return await RelayAsync(process, query.Input ?? [], send, stop.Token);
         }
         catch (OperationCanceledException) when (timeout.IsCancellationRequested)
@@ -76,7 +76,7 @@ internal sealed partial class QueryRunner(UserApiOptions options, TimeProvider t
         cancellationToken.ThrowIfCancellationRequested();
         return process.ExitCode;
 
-        async Task CopyAsync(StreamReader reader, Func<byte[], OutputChunk> toPart)
+        async Task CopyAsync(StreamReader reader, Func<byte[], OutputChunk> toChunk)
         {
             var buffer = new byte[ChunkBytes];
             while (await reader.BaseStream.ReadAsync(buffer, cancellationToken) is > 0 and var count)
@@ -86,7 +86,7 @@ internal sealed partial class QueryRunner(UserApiOptions options, TimeProvider t
                 {
                     if ((sentBytes += count) > MaxOutputBytes)
                         throw new ArchiveException(HttpStatusCode.RequestEntityTooLarge, $"output exceeds {MaxOutputBytes >> 20} MiB: filter or use --limit");
-                    await send(toPart(buffer[..count]), cancellationToken);
+                    await send(toChunk(buffer[..count]), cancellationToken);
                 }
                 catch
                 {
@@ -101,7 +101,7 @@ internal sealed partial class QueryRunner(UserApiOptions options, TimeProvider t
         }
     }
 
-    private ProcessStartInfo StartInfo(CommandRequest query, TeamScope team, NodeName node, string folder)
+    private ProcessStartInfo CreateStartInfo(CommandRequest query, TeamScope team, NodeName node, string folder)
     {
         var start = new ProcessStartInfo(options.CliPath, query.Arguments)
         {

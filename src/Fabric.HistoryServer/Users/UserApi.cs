@@ -54,7 +54,7 @@ internal sealed class UserApi(ApiRegistration registration, UserAuthorizer autho
     }
 
     /// <summary>Proxies requests from the <c>fabric</c> child processes, which run the queries of teams (namespace-scoped users), to the agents.</summary>
-    public async Task HandleCommandAsync(HttpContext context)
+    public async Task HandleChildRequestAsync(HttpContext context)
     {
         try
         {
@@ -72,9 +72,9 @@ internal sealed class UserApi(ApiRegistration registration, UserAuthorizer autho
         return context.Response.WriteAsync(json, context.RequestAborted);
     }
 
-    private static async Task SendAsync(HttpResponse response, OutputChunk part, CancellationToken cancellationToken) =>
+    private static async Task SendAsync(HttpResponse response, OutputChunk chunk, CancellationToken cancellationToken) =>
         await response.Body.WriteAsync(
-            (byte[])[.. JsonSerializer.SerializeToUtf8Bytes(part, HistoryApiJson.Default.OutputChunk), (byte)'\n'], cancellationToken);
+            (byte[])[.. JsonSerializer.SerializeToUtf8Bytes(chunk, HistoryApiJson.Default.OutputChunk), (byte)'\n'], cancellationToken);
 
     private static async Task<CommandRequest> ReadQueryAsync(HttpRequest request, CancellationToken cancellationToken)
     {
@@ -134,7 +134,7 @@ internal sealed class UserApi(ApiRegistration registration, UserAuthorizer autho
         var team = new TeamScope(ns, await GetCreationTimeAsync(ns, cancellationToken), limits.MaxRange);
         var node = await agents.ChooseNodeAsync(cancellationToken);
         context.Response.ContentType = "application/x-ndjson";
-        var exitCode = await runner.RunAsync(query, team, node, (part, token) => SendAsync(context.Response, part, token), cancellationToken);
+        var exitCode = await runner.RunAsync(query, team, node, (chunk, token) => SendAsync(context.Response, chunk, token), cancellationToken);
         await SendAsync(context.Response, new OutputChunk(ExitCode: exitCode), cancellationToken);
     }
 

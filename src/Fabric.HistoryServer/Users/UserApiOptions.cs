@@ -9,6 +9,6 @@ namespace Fabric.HistoryServer;
 /// <param name="CliPath">The path of the command <c>fabric</c>.</param>
 internal sealed record UserApiOptions(KubernetesTarget Kubernetes, IPEndPoint Address, IPEndPoint Agent, string CliPath, QueryLimits Limits);
 
-/// <param name="PerMinute">The maximum number of queries per user and minute.</param>
-/// <param name="Parallel">The maximum number of concurrent queries of all users.</param>
-internal sealed record QueryLimits(TimeSpan MaxRange, int PerMinute, int Parallel);
+/// <param name="MaxPerMinute">The maximum number of queries per user and minute.</param>
+/// <param name="MaxConcurrent">The maximum number of concurrent queries of all users.</param>
+internal sealed record QueryLimits(TimeSpan MaxRange, int MaxPerMinute, int MaxConcurrent);

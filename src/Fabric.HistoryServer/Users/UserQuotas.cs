@@ -15,12 +15,12 @@ internal sealed class UserQuotas(QueryLimits limits) : IDisposable
 
     private readonly Quota[] _queryQuotas =
     [
-        RateQuota(limits.PerMinute, $"you may run {limits.PerMinute} queries a minute: wait a moment"),
+        RateQuota(limits.MaxPerMinute, $"you may run {limits.MaxPerMinute} queries a minute: wait a moment"),
         ConcurrencyQuota(caller => caller.User, MaxQueriesPerUser, 0, $"you may run {MaxQueriesPerUser} queries at a time: end one"),
         // Limit each namespace too, because its users can create any number of service accounts.
-        ConcurrencyQuota(caller => caller.Namespace, (limits.Parallel + 1) / 2, 0,
+        ConcurrencyQuota(caller => caller.Namespace, (limits.MaxConcurrent + 1) / 2, 0,
             "too many queries about this namespace are running: try again, or end a live observe"),
-        ConcurrencyQuota(_ => "", limits.Parallel, 0, "the history server is busy: try again. Its administrators can raise history.questions.parallel"),
+        ConcurrencyQuota(_ => "", limits.MaxConcurrent, 0, "the history server is busy: try again. Its administrators can raise history.questions.parallel"),
     ];
 
     private readonly Quota[] _readQuotas =

@@ -85,7 +85,7 @@ internal sealed class ApiAccess : IDisposable
 
     /// <param name="server">The failover server; null for the configured one.</param>
     /// <exception cref="KubernetesException">The configuration can't be used.</exception>
-    public static ApiAccess Read(KubernetesTarget target, IPEndPoint? server, TimeProvider time) => new(target, server, time);
+    public static ApiAccess Load(KubernetesTarget target, IPEndPoint? server, TimeProvider time) => new(target, server, time);
 
     public void Dispose() => Client.Dispose();
 

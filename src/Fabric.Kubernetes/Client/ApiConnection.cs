@@ -42,7 +42,7 @@ internal sealed class ApiConnection : IDisposable
     {
         (_target, _time) = (target, time);
         _backoff = new RequestBackoff(time, jitter);
-        _access = ApiAccess.Read(target, null, time);
+        _access = ApiAccess.Load(target, null, time);
     }
 
     /// <inheritdoc cref="KubernetesApi.CaFingerprints"/>
@@ -233,9 +233,9 @@ internal sealed class ApiConnection : IDisposable
             {
                 // Watches may still use the previous client, so it is not disposed.
                 if (needsCredentials || previous.IsOutdated)
-                    _access = ApiAccess.Read(_target, previous.Server, _time);
+                    _access = ApiAccess.Load(_target, previous.Server, _time);
                 else if (previous.CanFailOver && await NextServerAsync(previous.Server) is var next && !Equals(next, previous.Server))
-                    _access = ApiAccess.Read(_target, next, _time);
+                    _access = ApiAccess.Load(_target, next, _time);
                 return null;
             }
             catch (KubernetesException e)

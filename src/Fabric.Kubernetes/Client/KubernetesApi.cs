@@ -56,7 +56,7 @@ public sealed class KubernetesApi : IKubernetesApi, IDisposable, IAsyncDisposabl
     public ImmutableArray<string> CaFingerprints => _connection.CaFingerprints;
 
     public Task<T> GetAsync<T>(ResourceKind<T> kind, string? ns, string name, CancellationToken cancellationToken)
-        where T : class, IApiObject => CallAsync(new(HttpMethod.Get, kind.Path(ns, name)), kind, Read(kind), cancellationToken);
+        where T : class, IApiObject => CallAsync(new(HttpMethod.Get, kind.Path(ns, name)), kind, ObjectReader(kind), cancellationToken);
 
     public async Task<ObjectPage<T>> ListAsync<T>(ResourceKind<T> kind, ObjectQuery query, int limit, string? continueFrom,
         string? resourceVersion, CancellationToken cancellationToken)
@@ -101,12 +101,14 @@ public sealed class KubernetesApi : IKubernetesApi, IDisposable, IAsyncDisposabl
     }
 
     public Task<T> CreateAsync<T>(ResourceKind<T> kind, T newObject, CancellationToken cancellationToken)
-        where T : class, IApiObject => CallAsync(new(HttpMethod.Post, kind.Path(newObject.Metadata.Namespace), Body(kind, newObject)), kind, Read(kind),
+        where T : class, IApiObject =>
+            CallAsync(new(HttpMethod.Post, kind.Path(newObject.Metadata.Namespace), JsonBodyFactory(kind, newObject)), kind, ObjectReader(kind),
             cancellationToken);
 
     public Task<T> ReplaceAsync<T>(ResourceKind<T> kind, T updated, string? subresource, CancellationToken cancellationToken)
         where T : class, IApiObject => CallAsync(new(HttpMethod.Put,
-            kind.Path(updated.Metadata.Namespace, updated.Metadata.Name, subresource), Body(kind, updated)), kind, Read(kind), cancellationToken);
+            kind.Path(updated.Metadata.Namespace, updated.Metadata.Name, subresource), JsonBodyFactory(kind, updated)),
+            kind, ObjectReader(kind), cancellationToken);
 
     public Task<T> PatchAsync<T>(ResourceKind<T> kind, string? ns, string name, ApiPatch patch, string? subresource,
         CancellationToken cancellationToken)
@@ -115,14 +117,14 @@ public sealed class KubernetesApi : IKubernetesApi, IDisposable, IAsyncDisposabl
         var path = kind.Path(ns, name, subresource);
         if (patch is ApiPatch.Apply apply)
             path += $"?fieldManager={Uri.EscapeDataString(apply.FieldManager)}&force={(apply.Force ? "true" : "false")}";
-        return CallAsync(new(HttpMethod.Patch, path, Content(patch.Body, patch.ContentType)), kind, Read(kind), cancellationToken);
+        return CallAsync(new(HttpMethod.Patch, path, ContentFactory(patch.Body, patch.ContentType)), kind, ObjectReader(kind), cancellationToken);
     }
 
     public async Task<bool> DeleteAsync<T>(ResourceKind<T> kind, string? ns, string name, DeletePreconditions? preconditions,
         CancellationToken cancellationToken)
         where T : class, IApiObject
     {
-        var body = Content(
+        var body = ContentFactory(
             JsonSerializer.SerializeToUtf8Bytes(new DeleteOptionsBody("v1", "DeleteOptions", preconditions), KubernetesJson.Default.DeleteOptionsBody),
             "application/json");
         try
@@ -212,7 +214,7 @@ public sealed class KubernetesApi : IKubernetesApi, IDisposable, IAsyncDisposabl
         }
     }
 
-    private static Func<Stream, CancellationToken, Task<T>> Read<T>(ResourceKind<T> kind)
+    private static Func<Stream, CancellationToken, Task<T>> ObjectReader<T>(ResourceKind<T> kind)
         where T : class, IApiObject => async (stream, token) =>
         {
             // Avoid DeserializeAsync: Native AOT would compile its state machine for every type of every JSON context.
@@ -221,16 +223,16 @@ public sealed class KubernetesApi : IKubernetesApi, IDisposable, IAsyncDisposabl
         };
 
     /// <summary>Serializes the object, and adds the required kind and apiVersion.</summary>
-    private static Func<HttpContent> Body<T>(ResourceKind<T> kind, T o)
+    private static Func<HttpContent> JsonBodyFactory<T>(ResourceKind<T> kind, T o)
         where T : class, IApiObject
     {
         var json = JsonSerializer.SerializeToNode(o, kind.Json)!.AsObject();
         json.Insert(0, "apiVersion", kind.ApiVersion);
         json.Insert(1, "kind", kind.Kind);
-        return Content(System.Text.Encoding.UTF8.GetBytes(json.ToJsonString()), "application/json");
+        return ContentFactory(System.Text.Encoding.UTF8.GetBytes(json.ToJsonString()), "application/json");
     }
 
-    private static Func<HttpContent> Content(ReadOnlyMemory<byte> body, string type) => () =>
+    private static Func<HttpContent> ContentFactory(ReadOnlyMemory<byte> body, string type) => () =>
     {
         var content = new ReadOnlyMemoryContent(body);
         content.Headers.ContentType = new MediaTypeHeaderValue(type);

@@ -5,15 +5,15 @@ namespace Fabric.Kubernetes;
 public sealed class SharedApiConnections
 {
     private readonly Lock _gate = new();
-    private readonly List<(KubernetesApi Client, KubernetesTarget Target, ApiConnection Connection)> _users = [];
+    private readonly List<(KubernetesApi Client, KubernetesTarget Target, ApiConnection Connection)> _clients = [];
 
     internal ApiConnection Acquire(KubernetesApi client, KubernetesTarget target, TimeProvider time, Func<double> jitter)
     {
         lock (_gate)
         {
-            var connection = _users.Find(user => (user.Target.Kubeconfig, user.Target.Context) == (target.Kubeconfig, target.Context)).Connection
+            var connection = _clients.Find(entry => (entry.Target.Kubeconfig, entry.Target.Context) == (target.Kubeconfig, target.Context)).Connection
                 ?? new ApiConnection(target, time, jitter);
-            _users.Add((client, target, connection));
+            _clients.Add((client, target, connection));
             return connection;
         }
     }
@@ -22,7 +22,7 @@ public sealed class SharedApiConnections
     {
         lock (_gate)
         {
-            if (_users.RemoveAll(user => user.Client == client) > 0 && !_users.Exists(user => user.Connection == connection))
+            if (_clients.RemoveAll(entry => entry.Client == client) > 0 && !_clients.Exists(entry => entry.Connection == connection))
                 connection.Dispose();
         }
     }

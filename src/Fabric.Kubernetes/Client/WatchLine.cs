@@ -9,7 +9,7 @@ internal sealed record WatchLine(string Type, JsonElement Object)
     public WatchEvent<T> Read<T>(ResourceKind<T> kind, string request)
         where T : class, IApiObject => Type switch
         {
-            "ADDED" or "MODIFIED" => new WatchEvent<T>.Put(ObjectOf(kind), Type == "ADDED"),
+            "ADDED" or "MODIFIED" => new WatchEvent<T>.Upserted(ObjectOf(kind), Type == "ADDED"),
             "DELETED" => new WatchEvent<T>.Deleted(ObjectOf(kind)),
             "BOOKMARK" => new WatchEvent<T>.Bookmark(
                 Object.GetProperty("metadata").GetProperty("resourceVersion").GetString()!),

@@ -38,7 +38,7 @@ internal sealed record KubernetesConfiguration(KubernetesClientConfiguration Cli
         catch (Exception e) when (e is KubeConfigException or IOException or UnauthorizedAccessException or CryptographicException or FormatException
             or ArgumentException)
         {
-            throw Unusable(target, e);
+            throw ConfigurationError(target, e);
         }
     }
 
@@ -55,11 +55,11 @@ internal sealed record KubernetesConfiguration(KubernetesClientConfiguration Cli
         }
         catch (Exception e) when (e is FormatException or IOException or UnauthorizedAccessException)
         {
-            throw Unusable(target, e);
+            throw ConfigurationError(target, e);
         }
     }
 
-    private static KubernetesException Unusable(KubernetesTarget target, Exception e) => new("open the Kubernetes API", ApiFault.Unreachable,
+    private static KubernetesException ConfigurationError(KubernetesTarget target, Exception e) => new("open the Kubernetes API", ApiFault.Unreachable,
         $"{target.Kubeconfig ?? ServiceAccount} can't be used: {e.Message}", hadNoEffect: true, null, e);
 
     private static KubernetesClientConfiguration InCluster(string folder, TimeProvider time)

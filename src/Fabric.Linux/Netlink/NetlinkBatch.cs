@@ -10,7 +10,7 @@ internal sealed class NetlinkBatch
     public const ushort Replace = 0x100, Exclusive = 0x200, Create = 0x400;
 
     public readonly record struct Entry(
-        int Offset, string Operation, NetlinkReply? Reply, bool Acknowledged, Func<NetlinkException, bool>? IsIgnorable = null);
+        int Offset, string Operation, NetlinkReply? Reply, bool ExpectsAck, Func<NetlinkException, bool>? IsIgnorable = null);
 
     public NetlinkWriter Writer { get; } = new();
 

@@ -140,7 +140,7 @@ public sealed class NetlinkSocket : IDisposable
         for (var i = 0; i < count; i++)
         {
             batch.Writer.SetSequence(batch.Entries[first + i].Offset, ++_sequence);
-            pending += batch.Entries[first + i].Acknowledged ? 1 : 0;
+            pending += batch.Entries[first + i].ExpectsAck ? 1 : 0;
         }
         Interlocked.Add(ref s_sent, count);
         Send(batch.Writer.Written[start..end], batch.Entries[first].Operation);
@@ -165,7 +165,7 @@ public sealed class NetlinkSocket : IDisposable
                         entry.Reply?.Invoke(messages.Type, messages.Body);
                         continue;
                     }
-                    pending -= entry.Acknowledged && !answered[index] ? 1 : 0;
+                    pending -= entry.ExpectsAck && !answered[index] ? 1 : 0;
                     answered[index] = true;
                     var error = ErrorOf(entry.Operation, messages.Flags, messages.Body);
                     if (error is not null && entry.IsIgnorable?.Invoke(error) != true)

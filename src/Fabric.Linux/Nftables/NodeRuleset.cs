@@ -27,11 +27,11 @@ public static class NodeRuleset
             table inet {spec.TableName} {Open}
 
             """);
-        var direct = spec.ClusterCidrs.Concat(spec.NoMasqueradeCidrs).ToArray();
+        var noMasquerade = spec.ClusterCidrs.Concat(spec.NoMasqueradeCidrs).ToArray();
         foreach (var (family, suffix) in Families)
         {
             WriteSet(text, $"cluster{suffix}", suffix, Networks(spec.ClusterCidrs, family), isInterval: true);
-            WriteSet(text, $"direct{suffix}", suffix, Networks(direct, family), isInterval: true);
+            WriteSet(text, $"direct{suffix}", suffix, Networks(noMasquerade, family), isInterval: true);
             WriteSet(text, $"vteps{suffix}", suffix, Addresses(spec.Vteps, family), isInterval: false);
             // Detects hairpin traffic. nft can't compare a packet's source with its destination, so this set has (source, source) pairs.
             text.Append(CultureInfo.InvariantCulture, $"""

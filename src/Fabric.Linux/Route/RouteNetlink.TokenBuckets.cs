@@ -15,6 +15,6 @@ public sealed partial class RouteNetlink
         var actual = _socket
             .List("list queueing disciplines", TokenBucketMessage.Get, TokenBucketMessage.WriteList, static body => TokenBucketMessage.Parse(body))
             .ToDictionary(d => d.LinkIndex);
-        return [.. wanted.Where(w => !actual.TryGetValue(w.Key, out var found) || !found.Matches(w.Value)).Select(w => w.Key)];
+        return [.. wanted.Where(w => !actual.TryGetValue(w.Key, out var qdisc) || !qdisc.Matches(w.Value)).Select(w => w.Key)];
     }
 }

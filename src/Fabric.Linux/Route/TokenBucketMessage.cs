@@ -62,8 +62,8 @@ internal static class TokenBucketMessage
         {
             if (options.Type == Parameters)
             {
-                var shape = MemoryMarshal.Read<TbfOptions>(options.Value);
-                (rate, limit) = (shape.Rate.BytesPerSecond, shape.Limit);
+                var tbf = MemoryMarshal.Read<TbfOptions>(options.Value);
+                (rate, limit) = (tbf.Rate.BytesPerSecond, tbf.Limit);
             }
             else if (options.Type == Rate64)
             {

@@ -12,8 +12,8 @@ public sealed record AdminError(string Error, string? Parameter, string? Value, 
 
 /// <summary>The result of an operation, sent once its change is stored.</summary>
 /// <param name="Node">The node that answers.</param>
-/// <param name="Done">A human-readable description of the result. It is also set if nothing had to change.</param>
-public sealed record AdminOperationResult(DateTimeOffset At, NodeName Node, [property: JsonPropertyName("done")] string Done);
+/// <param name="Message">A human-readable description of the result. It is also set if nothing had to change.</param>
+public sealed record AdminOperationResult(DateTimeOffset At, NodeName Node, [property: JsonPropertyName("done")] string Message);
 
 /// <summary>Stands in for the result of a node that did not respond.</summary>
 public sealed record UnresponsiveNode(NodeName Node, string Error);

@@ -6,12 +6,12 @@ namespace Fabric.Messages;
 /// <summary>The differences between a node's states at two points in time.</summary>
 /// <param name="From">The earlier moment.</param>
 /// <param name="Groups">Ordered by the time of their causes.</param>
-/// <param name="PodsBetween">Attachments that were both created and deleted between the two moments.</param>
-/// <param name="MembersBetween">Members that changed between the moments and then changed back.</param>
+/// <param name="TransientPods">Attachments that were both created and deleted between the two moments.</param>
+/// <param name="FlappedMembers">Members that changed between the moments and then changed back.</param>
 public sealed record DiffResult(
     NodeName Node, AsOfInfo From, AsOfInfo To, ImmutableArray<ChangeGroup> Groups,
-    [property: JsonPropertyName("podsBetween")] int PodsBetween,
-    [property: JsonPropertyName("membersBetween")] ImmutableArray<NodeName> MembersBetween);
+    [property: JsonPropertyName("podsBetween")] int TransientPods,
+    [property: JsonPropertyName("membersBetween")] ImmutableArray<NodeName> FlappedMembers);
 
 /// <summary>The changes that have one cause.</summary>
 /// <param name="Cause">The root cause of the changes; null if the journal has none.</param>

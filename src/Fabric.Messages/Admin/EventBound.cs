@@ -40,9 +40,9 @@ public sealed record EventBound(long? Ordering, DateTimeOffset? Time)
     {
         if (text == "now")
             return now;
-        if (TryDuration(text, out var ago))
+        if (TryParseDuration(text, out var ago))
             return ago > now - DateTimeOffset.MinValue ? DateTimeOffset.MinValue : now - ago;
-        if (TryTimeOfDay(text, out var time))
+        if (TryParseTimeOfDay(text, out var time))
             return LastOccurrence(time, now, zone);
         // RFC 3339; without a zone it is UTC.
         if (text.Length >= 19 && text[10] is 'T' or 't')
@@ -53,7 +53,7 @@ public sealed record EventBound(long? Ordering, DateTimeOffset? Time)
         }
         var space = text.IndexOf(' ', StringComparison.Ordinal);
         var (day, rest) = space < 0 ? (text, "00:00") : (text[..space], text[space..].Trim());
-        return ParseDay(day, now, zone) is { } date && TryTimeOfDay(rest, out time) ? ToUtc(date, time, zone) : null;
+        return ParseDay(day, now, zone) is { } date && TryParseTimeOfDay(rest, out time) ? ToUtc(date, time, zone) : null;
     }
 
     private static DateOnly? ParseDay(string text, DateTimeOffset now, TimeZoneInfo zone) => text switch
@@ -80,10 +80,10 @@ public sealed record EventBound(long? Ordering, DateTimeOffset? Time)
         return local.Ticks < offset.Ticks ? DateTimeOffset.MinValue : new DateTimeOffset(local, offset).ToUniversalTime();
     }
 
-    private static bool TryTimeOfDay(string text, out TimeOnly time) =>
+    private static bool TryParseTimeOfDay(string text, out TimeOnly time) =>
         TimeOnly.TryParseExact(text, s_timesOfDay, CultureInfo.InvariantCulture, DateTimeStyles.None, out time);
 
-    private static bool TryDuration(string text, out TimeSpan duration)
+    private static bool TryParseDuration(string text, out TimeSpan duration)
     {
         duration = default;
         text = text.StartsWith('-') ? text[1..] : text;

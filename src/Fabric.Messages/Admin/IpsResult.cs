@@ -24,7 +24,7 @@ public sealed record PoolEntry(
 
 /// <summary>One address of a pool.</summary>
 /// <param name="State"><c>used</c>, or <c>resting</c> for a quarantined address.</param>
-/// <param name="Holder">The owner; null for a quarantined address.</param>
+/// <param name="Owner">The owner; null for a quarantined address.</param>
 /// <param name="Since">When the address was allocated or released; null when the journal does not reach back that far.</param>
 public sealed record AddressEntry(
-    IpAddress Address, string State, [property: JsonPropertyName("holder")] AttachmentId? Holder, PodRef? Pod, DateTimeOffset? Since);
+    IpAddress Address, string State, [property: JsonPropertyName("holder")] AttachmentId? Owner, PodRef? Pod, DateTimeOffset? Since);

@@ -39,9 +39,9 @@ public sealed record MemberEntry(
 
 /// <summary>A node's agent as a member of the Akka cluster.</summary>
 /// <param name="Status">joining, weaklyup, up, leaving, exiting or down; or waiting, while a partition keeps it from joining.</param>
-/// <param name="Seat">The agent's member slot. The number of slots limits the size of the Akka cluster.</param>
+/// <param name="MemberSlot">The agent's member slot. The number of slots limits the size of the Akka cluster.</param>
 /// <param name="IsControl">Whether it is a control member. These decide which side survives a network partition.</param>
 /// <param name="UnreachableFrom">The nodes whose heartbeats it does not answer.</param>
 /// <param name="Since">When this last changed, by the answering node's clock.</param>
 public sealed record AgentEntry(
-    string Status, [property: JsonPropertyName("seat")] int Seat, bool IsControl, ImmutableArray<string> UnreachableFrom, DateTimeOffset Since);
+    string Status, [property: JsonPropertyName("seat")] int MemberSlot, bool IsControl, ImmutableArray<string> UnreachableFrom, DateTimeOffset Since);

@@ -9,7 +9,7 @@ namespace Fabric.Messages;
 /// <param name="Bridge">Null until the bridge is configured.</param>
 /// <param name="PortsByStage">The number of ports in each stage. Empty stages are omitted.</param>
 /// <param name="ReconciledOrdering">The journal position of the newest event that Open vSwitch's ports and flows reflect.</param>
-/// <param name="FoldedOrdering">
+/// <param name="AppliedOrdering">
 /// The journal position of the newest event that is applied to the agent's state. It may lag behind the end of the <see cref="Journal"/>.
 /// </param>
 /// <param name="MailboxDepth">The deepest mailbox of all entities.</param>
@@ -36,7 +36,7 @@ public sealed record StatusResult(
     int Peers,
     int FlowsProgrammed,
     long ReconciledOrdering,
-    [property: JsonPropertyName("foldedOrdering")] long FoldedOrdering,
+    [property: JsonPropertyName("foldedOrdering")] long AppliedOrdering,
     int MailboxDepth,
     int EntitiesInMemory,
     ClusterStoreInfo? Cluster,
@@ -59,11 +59,11 @@ public sealed record UpgradeInfo(int Format, bool IsFinal, ImmutableArray<string
 
 /// <summary>This agent's membership in the Akka cluster.</summary>
 /// <param name="Address">The address that other agents connect to.</param>
-/// <param name="Seat">The agent's member slot; null if it is not a member.</param>
+/// <param name="MemberSlot">The agent's member slot; null if it is not a member.</param>
 /// <param name="Members">The number of members, as seen by this agent.</param>
 /// <param name="Unreachable">The nodes whose agents do not answer.</param>
 public sealed record RemotingInfo(
-    string Address, bool IsMember, [property: JsonPropertyName("seat")] int? Seat, int Members, ImmutableArray<string> Unreachable);
+    string Address, bool IsMember, [property: JsonPropertyName("seat")] int? MemberSlot, int Members, ImmutableArray<string> Unreachable);
 
 /// <summary>Whether the node can serve a CNI ADD.</summary>
 /// <param name="Code">0 ready; 50 not ready; 51 not ready and existing pods are affected (CNI SPEC 1.1, STATUS).</param>
@@ -80,8 +80,8 @@ public sealed record BridgeInfo(
 
 /// <summary>The agent's session with Open vSwitch.</summary>
 /// <param name="Version">Null while it is not known.</param>
-/// <param name="InStep">Whether ports and flows have been reconciled since the session began.</param>
-public sealed record OvsSessionInfo(bool Connected, string? Version, [property: JsonPropertyName("inStep")] bool InStep);
+/// <param name="IsInSync">Whether ports and flows have been reconciled since the session began.</param>
+public sealed record OvsSessionInfo(bool Connected, string? Version, [property: JsonPropertyName("inStep")] bool IsInSync);
 
 /// <summary>The node's journal.</summary>
 /// <param name="DroppedThrough">The retention horizon: events up to this ordering may have been dropped. 0 if the journal is complete.</param>

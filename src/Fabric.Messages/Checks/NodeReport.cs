@@ -42,8 +42,8 @@ public abstract class UdpPortSet(string checkName, string propertyName) : IContr
 public sealed record DryRunReport(
     string From, string To, int Flows, ImmutableArray<string> Removed, ImmutableArray<string> Added, int Connections, ImmutableArray<VerdictChange> Verdicts);
 
-/// <param name="IsCut">Whether the upgrade would block a connection that works now.</param>
-public sealed record VerdictChange(string Connection, string Before, string After, [property: JsonPropertyName("isCut")] bool IsCut);
+/// <param name="IsNewlyBlocked">Whether the upgrade would block a connection that works now.</param>
+public sealed record VerdictChange(string Connection, string Before, string After, [property: JsonPropertyName("isCut")] bool IsNewlyBlocked);
 
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase)]
 [JsonSerializable(typeof(NodeReport))]

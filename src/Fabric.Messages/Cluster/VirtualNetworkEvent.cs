@@ -78,12 +78,12 @@ public abstract record VirtualNetworkEvent : IEvent
         public override string Describe() => $"node {Node} claimed {Address} of network {Network} for {Attachment}";
     }
 
-    /// <param name="RestsSince">
+    /// <param name="QuarantinedSince">
     /// The start of the address's quarantine. Set if the node was removed without releasing the address, because the pod may still run.
     /// </param>
     public sealed record ClaimReleased(
         NetworkName Network, IpAddress Address, NodeName Node, [property: Redact(Sensitive.Uid)] string NodeUid, AttachmentId Attachment, string Reason,
-        [property: JsonPropertyName("restsSince")] DateTimeOffset? RestsSince = null)
+        [property: JsonPropertyName("restsSince")] DateTimeOffset? QuarantinedSince = null)
         : VirtualNetworkEvent
     {
         public override NetworkName Network { get; init; } = Network;

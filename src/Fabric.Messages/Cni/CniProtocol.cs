@@ -34,10 +34,10 @@ public static class CniProtocol
     public const string SocketVariable = "FABRIC_CNI_SOCKET";
 
     /// <summary>The configuration key in which the binary passes the contents of ovs-cni's defaults file. The agent can't read the host's files.</summary>
-    public const string FlatFileKey = "fabric.cni.dev/ovs.conf";
+    public const string OvsCniDefaultsKey = "fabric.cni.dev/ovs.conf";
 
     /// <summary>The path of that file, for messages.</summary>
-    public const string FlatFilePathKey = "fabric.cni.dev/ovs.conf-path";
+    public const string OvsCniDefaultsPathKey = "fabric.cni.dev/ovs.conf-path";
 
     /// <summary>The configuration's key that is false if a later plugin of the list limits the traffic to the pod.</summary>
     public const string ShapesIngressKey = "shapeIngress";

@@ -17,7 +17,7 @@ public static class NodeEvents
         .Add("address-assigned/1", NodeEventJson.Default.AddressAssigned)
         .Add("ofport-assigned/1", NodeEventJson.Default.OfPortAssigned)
         .Add<PortEvent.AttachmentReady, StoredAttachmentReady>(
-            StoredAttachmentReady.Manifest, StoredFormatJson.Default.StoredAttachmentReady, form => form.ToEvent(), StoredAttachmentReady.Of)
+            StoredAttachmentReady.Manifest, StoredFormatJson.Default.StoredAttachmentReady, stored => stored.ToEvent(), StoredAttachmentReady.Of)
         .Add("link-repaired/1", NodeEventJson.Default.LinkRepaired, level: 2, StoredAttachmentReady.AsLegacyFormat("linkRepairs"))
         .Add("mac-changed/1", NodeEventJson.Default.MacChanged, level: 2, StoredAttachmentReady.AsLegacyFormat("newMac"))
         .Add("addresses-leased/1", NodeEventJson.Default.AddressesLeased, level: 2, StoredAttachmentReady.AsLegacyFormat("lease"))

@@ -83,8 +83,8 @@ public abstract record BridgeEvent : IEvent
             + (DirectMtuBytes is { } direct ? $", direct routing with MTU {direct}" : "");
     }
 
-    /// <param name="EndedRest">Whether the port number was still quarantined after its last release.</param>
-    public sealed record OfPortTaken(AttachmentId Attachment, OfPort OfPort, [property: JsonPropertyName("endedRest")] bool EndedRest) : BridgeEvent
+    /// <param name="WasQuarantined">Whether the port number was still quarantined after its last release.</param>
+    public sealed record OfPortTaken(AttachmentId Attachment, OfPort OfPort, [property: JsonPropertyName("endedRest")] bool WasQuarantined) : BridgeEvent
     {
         public override string Describe() => $"ofport {OfPort} assigned to {Attachment}";
     }

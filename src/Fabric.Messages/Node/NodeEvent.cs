@@ -26,9 +26,9 @@ public abstract record NodeEvent : IEvent
     }
 
     /// <summary>The wall clock jumped by more than a second against the monotonic one.</summary>
-    public sealed record ClockStepped([property: JsonPropertyName("by")] TimeSpan By) : NodeEvent
+    public sealed record ClockStepped([property: JsonPropertyName("by")] TimeSpan Offset) : NodeEvent
     {
-        public override string Describe() => $"the clock stepped by {By.TotalSeconds:+0.0;-0.0} s";
+        public override string Describe() => $"the clock stepped by {Offset.TotalSeconds:+0.0;-0.0} s";
     }
 
     /// <summary>This node's own block of pod addresses, as the cluster assigned it.</summary>
@@ -93,9 +93,9 @@ public abstract record NodeEvent : IEvent
     }
 
     /// <summary>The journal was damaged and a new one was begun; the old file is kept beside it.</summary>
-    public sealed record JournalReplaced(string Finding, [property: JsonPropertyName("keptAs")] string KeptAs) : NodeEvent
+    public sealed record JournalReplaced(string Finding, [property: JsonPropertyName("keptAs")] string BackupPath) : NodeEvent
     {
-        public override string Describe() => $"journal replaced: {Finding}{(KeptAs.Length > 0 ? $"; the old one is kept as {KeptAs}" : "")}";
+        public override string Describe() => $"journal replaced: {Finding}{(BackupPath.Length > 0 ? $"; the old one is kept as {BackupPath}" : "")}";
     }
 
     /// <summary>The journal could not be written. This event is stored only after the journal has become writable again.</summary>

@@ -39,12 +39,12 @@ public abstract record PoolEvent : IEvent
         public override string Describe() => $"{Cidr} removed from the pool: {Reason}";
     }
 
-    /// <param name="EndedRest">Whether the address was still quarantined.</param>
-    public sealed record AddressAllocated(AttachmentId Attachment, IpAddress Address, [property: JsonPropertyName("endedRest")] bool EndedRest)
+    /// <param name="WasQuarantined">Whether the address was still quarantined.</param>
+    public sealed record AddressAllocated(AttachmentId Attachment, IpAddress Address, [property: JsonPropertyName("endedRest")] bool WasQuarantined)
         : PoolEvent
     {
         public override string Describe() =>
-            $"address {Address} allocated to {Attachment}{(EndedRest ? " soon after its release, because no other address was free" : "")}";
+            $"address {Address} allocated to {Attachment}{(WasQuarantined ? " soon after its release, because no other address was free" : "")}";
     }
 
     public sealed record AddressReleased(AttachmentId Attachment, IpAddress Address, DateTimeOffset At) : PoolEvent

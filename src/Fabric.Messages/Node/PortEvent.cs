@@ -20,7 +20,7 @@ public abstract record PortEvent : IEvent
     /// <param name="DelegatedAddresses">The addresses from the IPAM plugin.</param>
     /// <param name="Virtual">Null on the default network.</param>
     /// <param name="Delegated">The gateways and DNS settings from the IPAM plugin; null without a plugin.</param>
-    /// <param name="MadeWith">
+    /// <param name="OwnerInterface">
     /// The container's interface whose CNI ADD and DEL also create and remove this one; null if this one gets its own CNI calls.
     /// </param>
     /// <param name="Attempt">Grows with every ADD and DEL of this attachment; late results of older attempts are ignored.</param>
@@ -46,14 +46,14 @@ public abstract record PortEvent : IEvent
         [property: Redact(Sensitive.Identifier)] string BootId,
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] VirtualAttachment? Virtual = null,
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] DelegatedIpamResult? Delegated = null,
-        [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull), JsonPropertyName("madeWith")] InterfaceName? MadeWith = null,
+        [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull), JsonPropertyName("madeWith")] InterfaceName? OwnerInterface = null,
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] UserBridgePort? UserBridge = null,
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] RuntimeConfig? RuntimeConfig = null,
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] ServiceChainConfig? Chains = null) : PortEvent, IInterningEvent
     {
         /// <summary><see cref="RuntimeConfig"/>, recovered from the digest if an older release's snapshot has dropped it.</summary>
         [JsonIgnore]
-        public RuntimeConfig Runtime => RuntimeConfig ?? (MadeWith is null ? RuntimeConfig.FromDigest(ConfigurationDigest) : null) ?? RuntimeConfig.None;
+        public RuntimeConfig Runtime => RuntimeConfig ?? (OwnerInterface is null ? RuntimeConfig.FromDigest(ConfigurationDigest) : null) ?? RuntimeConfig.None;
 
         [JsonIgnore]
         public ImmutableArray<(long Id, string Text)> Texts
@@ -87,7 +87,7 @@ public abstract record PortEvent : IEvent
     /// <summary>The port forwards, and its flows are in place. The event records the values that the kernel and Open vSwitch reported.</summary>
     /// <param name="LinkMadeAt">When the pod's interface was complete, with addresses and routes; null if it already existed.</param>
     /// <param name="ForwardingAt">When Open vSwitch had opened the port and confirmed its flows; null if they already existed.</param>
-    /// <param name="RoutesLeftOut">
+    /// <param name="SkippedRoutes">
     /// Routes that were not set, because another interface of the pod had one to the same destination. Null if all were set.
     /// </param>
     /// <param name="UserOfPort">The port's number on a bridge that is not Fabric's, which may exceed <see cref="OfPort"/>'s range.</param>
@@ -96,11 +96,11 @@ public abstract record PortEvent : IEvent
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] DateTimeOffset? LinkMadeAt = null,
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] DateTimeOffset? ForwardingAt = null,
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull), JsonPropertyName("routesLeftOut")]
-        ImmutableArray<PodRoute>? RoutesLeftOut = null,
+        ImmutableArray<PodRoute>? SkippedRoutes = null,
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] int? UserOfPort = null) : PortEvent
     {
         public override string Describe() => $"ready: ofport {UserOfPort ?? OfPort.Value}, MAC {Mac}, host ifindex {HostIfIndex}"
-            + (RoutesLeftOut is { } routes
+            + (SkippedRoutes is { } routes
                 ? $", without routes that another interface of the pod has: {string.Join(", ", routes.Select(r => r.Destination))}"
                 : "");
     }
@@ -145,16 +145,16 @@ public abstract record PortEvent : IEvent
     /// <summary>
     /// Records the port's settings on a user-managed bridge, after its mirrors changed or the node's state lost the settings.
     /// </summary>
-    public sealed record UserBridgePortChanged([property: JsonPropertyName("place")] UserBridgePort Place) : AttachmentChanged
+    public sealed record UserBridgePortChanged([property: JsonPropertyName("place")] UserBridgePort Port) : AttachmentChanged
     {
         public override string Describe() =>
-            $"the port is on bridge {Place.Bridge}, {(Place.Mirrors is { Length: > 0 } m ? $"in mirrors {string.Join(", ", m)}" : "in no mirror")}";
+            $"the port is on bridge {Port.Bridge}, {(Port.Mirrors is { Length: > 0 } m ? $"in mirrors {string.Join(", ", m)}" : "in no mirror")}";
     }
 
     /// <summary>The configuration that service chains require of the interface has changed.</summary>
-    public sealed record ChainsChanged([property: JsonPropertyName("use")] ServiceChainConfig Use) : AttachmentChanged
+    public sealed record ChainsChanged([property: JsonPropertyName("use")] ServiceChainConfig Config) : AttachmentChanged
     {
-        public override string Describe() => Use.ToString();
+        public override string Describe() => Config.ToString();
     }
 
     /// <summary>The attachment can't be completed; everything done for it is being undone.</summary>
@@ -194,10 +194,10 @@ public abstract record PortEvent : IEvent
     }
 
     /// <summary>The attachment's address or ofport was released.</summary>
-    /// <param name="Holder">The address pool or bridge that had allocated it.</param>
-    public sealed record AllocationReleased([property: JsonPropertyName("holder")] PersistenceId Holder) : PortEvent
+    /// <param name="Allocator">The address pool or bridge that had allocated it.</param>
+    public sealed record AllocationReleased([property: JsonPropertyName("holder")] PersistenceId Allocator) : PortEvent
     {
-        public override string Describe() => $"{(Holder.Kind == "bridge" ? "ofport" : "address")} released to {Holder}";
+        public override string Describe() => $"{(Allocator.Kind == "bridge" ? "ofport" : "address")} released to {Allocator}";
     }
 
     public sealed record Detached(int Attempt) : PortEvent

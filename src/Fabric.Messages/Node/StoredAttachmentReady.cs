@@ -21,7 +21,7 @@ internal sealed record StoredAttachmentReady(int Attempt, int HostIfIndex, MacAd
 
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     [JsonPropertyName("routesLeftOut")]
-    public ImmutableArray<PodRoute>? RoutesLeftOut { get; init; }
+    public ImmutableArray<PodRoute>? SkippedRoutes { get; init; }
 
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public int? UserOfPort { get; init; }
@@ -47,7 +47,7 @@ internal sealed record StoredAttachmentReady(int Attempt, int HostIfIndex, MacAd
     public PortEvent ToEvent()
     {
         var ready = new PortEvent.AttachmentReady(
-            Attempt, HostIfIndex, HostMac, PodIfIndex, Mac, OfPort, InterfaceUuid, LinkMadeAt, ForwardingAt, RoutesLeftOut, UserOfPort);
+            Attempt, HostIfIndex, HostMac, PodIfIndex, Mac, OfPort, InterfaceUuid, LinkMadeAt, ForwardingAt, SkippedRoutes, UserOfPort);
         return NewMac is { } mac ? new PortEvent.MacChanged(mac) { Ready = ready }
             : LinkRepairs is { } findings ? new PortEvent.LinkRepaired(findings) { Ready = ready }
             : Lease is { } lease ? new PortEvent.AddressesLeased(lease) { Ready = ready }
@@ -60,7 +60,7 @@ internal sealed record StoredAttachmentReady(int Attempt, int HostIfIndex, MacAd
     public static StoredAttachmentReady Of(PortEvent.AttachmentReady e) => new(
         e.Attempt, e.HostIfIndex, e.HostMac, e.PodIfIndex, e.Mac, e.OfPort, e.InterfaceUuid)
     {
-        LinkMadeAt = e.LinkMadeAt, ForwardingAt = e.ForwardingAt, RoutesLeftOut = e.RoutesLeftOut, UserOfPort = e.UserOfPort,
+        LinkMadeAt = e.LinkMadeAt, ForwardingAt = e.ForwardingAt, SkippedRoutes = e.SkippedRoutes, UserOfPort = e.UserOfPort,
     };
 
     /// <summary>Declares this format as the <see cref="LegacyFormat"/> of a change event.</summary>
@@ -73,8 +73,8 @@ internal sealed record StoredAttachmentReady(int Attempt, int HostIfIndex, MacAd
         PortEvent.LinkRepaired e => OriginalValues(e) with { LinkRepairs = e.Findings },
         PortEvent.MacChanged e => OriginalValues(e) with { NewMac = e.Mac },
         PortEvent.AddressesLeased e => OriginalValues(e) with { Lease = e.Lease },
-        PortEvent.UserBridgePortChanged e => OriginalValues(e) with { UserBridge = e.Place },
-        PortEvent.ChainsChanged e => OriginalValues(e) with { Chains = e.Use },
+        PortEvent.UserBridgePortChanged e => OriginalValues(e) with { UserBridge = e.Port },
+        PortEvent.ChainsChanged e => OriginalValues(e) with { Chains = e.Config },
         PortEvent.MtuChanged e => OriginalValues(e) with { NewMtuBytes = e.MtuBytes },
         _ => throw new UnreachableException(change.ToString()),
     };

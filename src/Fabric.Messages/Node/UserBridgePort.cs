@@ -13,7 +13,7 @@ namespace Fabric.Messages;
 /// <param name="InterfaceType">The column <c>type</c> of the table Interface.</param>
 /// <param name="LogicalPort">The OVN port that the interface is bound to (<c>external_ids:iface-id</c>); null without OVN.</param>
 /// <param name="PodUid">Empty if the runtime did not name the pod.</param>
-/// <param name="UpWithinMs">How long the link may take to come up in Open vSwitch.</param>
+/// <param name="LinkUpTimeoutMs">How long the link may take to come up in Open vSwitch.</param>
 /// <param name="Mirrors">The port's roles in port mirrors; null if it never had any.</param>
 /// <param name="Function">The pod's interface, if the port's device is its representor; null for a veth pair.</param>
 public sealed record UserBridgePort(
@@ -27,7 +27,7 @@ public sealed record UserBridgePort(
     [property: Redact(Sensitive.Identifier)] string InterfaceType,
     string? LogicalPort,
     [property: Redact(Sensitive.Uid)] string PodUid,
-    [property: JsonPropertyName("upWithinMs")] int UpWithinMs,
+    [property: JsonPropertyName("upWithinMs")] int LinkUpTimeoutMs,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] ImmutableArray<PortMirrorRole>? Mirrors = null,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] VirtualFunction? Function = null)
 {
@@ -75,7 +75,7 @@ public sealed record UserBridgePort(
     public bool Equals(UserBridgePort? other) => other is not null
         && (Database, Bridge, IsUserspace, VlanMode, Tag) == (other.Database, other.Bridge, other.IsUserspace, other.VlanMode, other.Tag)
         && (OfPortRequest, InterfaceType, LogicalPort, PodUid) == (other.OfPortRequest, other.InterfaceType, other.LogicalPort, other.PodUid)
-        && (UpWithinMs, Function) == (other.UpWithinMs, other.Function)
+        && (LinkUpTimeoutMs, Function) == (other.LinkUpTimeoutMs, other.Function)
         && Trunks.SequenceEqual(other.Trunks) && (Mirrors ?? []).SequenceEqual(other.Mirrors ?? []);
 
     public override int GetHashCode() => HashCode.Combine(Database, Bridge, VlanMode, Tag, Trunks.Length);

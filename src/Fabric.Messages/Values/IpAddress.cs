@@ -44,7 +44,7 @@ public readonly struct IpAddress : IEquatable<IpAddress>, IComparable<IpAddress>
             : new IpAddress(BinaryPrimitives.ReadUInt64BigEndian(bytes), BinaryPrimitives.ReadUInt64BigEndian(bytes[8..]), isV6: true);
     }
 
-    public IPAddress ToNet()
+    public IPAddress ToIPAddress()
     {
         Span<byte> bytes = stackalloc byte[16];
         if (!IsV6)
@@ -133,7 +133,7 @@ public readonly struct IpAddress : IEquatable<IpAddress>, IComparable<IpAddress>
     public override int GetHashCode() => HashCode.Combine(_high, _low, IsV6);
 
     public override string ToString() => IsV6
-        ? ToNet().ToString()
+        ? ToIPAddress().ToString()
         : string.Create(CultureInfo.InvariantCulture,
             $"{(byte)(_low >> 24)}.{(byte)(_low >> 16)}.{(byte)(_low >> 8)}.{(byte)_low}");
 

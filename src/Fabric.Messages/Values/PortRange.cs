@@ -48,7 +48,8 @@ public readonly record struct PortRange(byte Protocol, ushort First, ushort Last
         }
         var ports = s[(slash + 1)..];
         var dash = ports.IndexOf('-');
-        if (!TryPort(dash < 0 ? ports : ports[..dash], out var first) || !TryPort(dash < 0 ? ports : ports[(dash + 1)..], out var last) || last < first)
+        if (!TryParsePort(dash < 0 ? ports : ports[..dash], out var first)
+            || !TryParsePort(dash < 0 ? ports : ports[(dash + 1)..], out var last) || last < first)
             return false;
         result = new PortRange(protocol, first, last);
         return true;
@@ -64,6 +65,6 @@ public readonly record struct PortRange(byte Protocol, ushort First, ushort Last
             : string.Create(CultureInfo.InvariantCulture, $"{protocol}/{First}-{Last}");
     }
 
-    private static bool TryPort(ReadOnlySpan<char> text, out ushort port) =>
+    private static bool TryParsePort(ReadOnlySpan<char> text, out ushort port) =>
         ushort.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out port);
 }

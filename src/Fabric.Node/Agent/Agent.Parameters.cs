@@ -55,11 +55,11 @@ public sealed partial class Agent
     {
         var vteps = await ResolveVtepsAsync(directory, api, cancellationToken);
         var withAddresses = effective with { UnderlayAddresses = vteps };
-        var (narrowest, widest, _) = Underlay.FindMtu(vteps, peers);
+        var (smallest, largest, _) = Underlay.FindMtu(vteps, peers);
         var mtu = new PodMtu(effective, vteps);
-        if (mtu.EffectiveMtu(widest.MtuBytes) is var max && options.MtuBytes > max)
-            throw new AgentException($"--mtu {options.MtuBytes}: with {mtu.Encapsulation} at most {max} bytes fit through {widest.Name}; larger packets would be dropped");
-        return new NodeParameters(withAddresses, directory.Uid, vteps, options.MtuBytes ?? mtu.TunnelMtu(narrowest.MtuBytes),
+        if (mtu.EffectiveMtu(largest.MtuBytes) is var max && options.MtuBytes > max)
+            throw new AgentException($"--mtu {options.MtuBytes}: with {mtu.Encapsulation} at most {max} bytes fit through {largest.Name}; larger packets would be dropped");
+        return new NodeParameters(withAddresses, directory.Uid, vteps, options.MtuBytes ?? mtu.TunnelMtu(smallest.MtuBytes),
             BootId.Read().ToString(), version) { SetsTunnelSource = Underlay.NeedsExplicitSource(vteps, peers) };
     }
 

@@ -26,7 +26,7 @@ public sealed partial class Agent(NodeOptions options, string version, ILoggerFa
 {
     private readonly ILogger _log = loggers.CreateLogger<Agent>();
     private bool _shouldRestart;
-    private ObservedClusterSettings? _approval;
+    private ObservedClusterSettings? _confirmedSettings;
 
     /// <summary>Runs until cancelled.</summary>
     /// <remarks>
@@ -82,7 +82,7 @@ public sealed partial class Agent(NodeOptions options, string version, ILoggerFa
         }
         var clusterCheck = api is null ? Task.CompletedTask : ClusterChangeGuard.CheckIdentityAsync(api, directory, time, _log, cancellationToken);
         var guard = new OptionGuard(options, projection, directory, api, time, loggers.CreateLogger<OptionGuard>());
-        var effective = await guard.ReviewAsync(_approval, cancellationToken);
+        var effective = await guard.ReviewAsync(_confirmedSettings, cancellationToken);
         var node = await DetectParametersAsync(effective, directory, api, PeerVteps(projection.State), cancellationToken);
         await clusterCheck;
         ClusterChangeGuard.ThrowIfRenamed(node, projection.State);
@@ -96,8 +96,8 @@ public sealed partial class Agent(NodeOptions options, string version, ILoggerFa
         using var leaveSource = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, stopSource.Token);
         await using var endpoints = await AgentEndpoints.OpenAsync(services, stopSource.Token);
         using var socket = ListenForCni();
-        var (cni, reports) = (services.GetRequiredService<CniService>(), services.GetRequiredService<AgentTelemetry>());
-        var listener = new CniListener(socket, call => loop.RunAsync(call), cni.HandleAsync, NewCorrelation, time, reports)
+        var (cni, telemetry) = (services.GetRequiredService<CniService>(), services.GetRequiredService<AgentTelemetry>());
+        var listener = new CniListener(socket, call => loop.RunAsync(call), cni.HandleAsync, NewCorrelation, time, telemetry)
         {
             Readers = services.GetServices<ConfigurationReader>(),
             PodObserver = services.GetService<IPodCallObserver>(),
@@ -132,13 +132,13 @@ public sealed partial class Agent(NodeOptions options, string version, ILoggerFa
             await Task.Delay(Timeout.InfiniteTimeSpan, time, stopSource.Token);
         }
 
-        string? RestartReason() => underlay.RestartReason ?? (guard.Approval is null ? null : "the changed options match the cluster");
+        string? RestartReason() => underlay.RestartReason ?? (guard.ConfirmedSettings is null ? null : "the changed options match the cluster");
 
         Exception? failure = null;
         try
         {
             await TaskGroup.RunAsync(work, stopSource);
-            (_shouldRestart, _nodeObjectAddresses, _approval) = (RestartReason() is not null, underlay.NextAddresses, guard.Approval);
+            (_shouldRestart, _nodeObjectAddresses, _confirmedSettings) = (RestartReason() is not null, underlay.NextAddresses, guard.ConfirmedSettings);
             return null;
         }
         catch (JournalException e) when (e.IsDamage && e.File == Path.GetFullPath(directory.JournalPath))

@@ -26,7 +26,7 @@ internal sealed class AgentEndpoints : IAsyncDisposable
     {
         var (options, time) = (services.GetRequiredService<NodeOptions>(), services.GetRequiredService<TimeProvider>());
         var (loop, journal) = (services.GetRequiredService<EventLoop>(), services.GetRequiredService<SqliteNodeJournal>());
-        var (reports, reader) = (services.GetRequiredService<AgentTelemetry>(), services.GetRequiredService<NodeReader>());
+        var (telemetry, reader) = (services.GetRequiredService<AgentTelemetry>(), services.GetRequiredService<NodeReader>());
         var (readiness, maintenance) = (services.GetRequiredService<AgentReadiness>(), services.GetRequiredService<JournalMaintenance>());
         var endpoints = new AgentEndpoints();
         try
@@ -40,7 +40,7 @@ internal sealed class AgentEndpoints : IAsyncDisposable
                     new JournalCompaction(options.JournalRetention, maintenance.CompactAsync), time),
                 .. services.GetServices<IAdminRoutes>(),
             ];
-            var admin = new AdminServer(routes, reader, reports, services.GetService<AgentRemoting>());
+            var admin = new AdminServer(routes, reader, telemetry, services.GetService<AgentRemoting>());
             endpoints.QueryHandler = admin.RemoteHandler;
             endpoints._servers.Add(admin);
             foreach (var listener in services.GetServices<IReadOnlyListener>())
@@ -49,14 +49,15 @@ internal sealed class AgentEndpoints : IAsyncDisposable
             if (options.MetricsAddress is { } metricsAddress)
             {
                 var server = new MetricsServer(reader, journal, services.GetRequiredService<NodeMetrics>(),
-                    [new StateMetrics(), .. services.GetServices<IMetricSource>()], time, reports);
+                    [new StateMetrics(), .. services.GetServices<IMetricSource>()], time, telemetry);
                 endpoints._servers.Add(server);
                 await StartListenerAsync("--metrics-address", $"{metricsAddress}", () => server.StartAsync(metricsAddress, cancellationToken));
             }
             if (options.HealthAddress is { } healthAddress)
             {
                 var guard = services.GetRequiredService<OptionGuard>();
-                var health = new HealthServer(loop, new LoopProbe(loop, time), () => readiness.HasRecovered, () => guard.Apply(readiness.Check()), time);
+                var health =
+                    new HealthServer(loop, new LoopProbe(loop, time), () => readiness.HasRecovered, () => guard.ApplyToReadiness(readiness.Check()), time);
                 endpoints._servers.Add(health);
                 await StartListenerAsync("--health-address", $"{healthAddress}", () => health.StartAsync(healthAddress, cancellationToken));
             }

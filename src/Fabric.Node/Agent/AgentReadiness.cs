@@ -21,7 +21,7 @@ public sealed class AgentReadiness(
     /// Whether the cluster store must still confirm this node's pod CIDRs before the first ADD. True at the first start after a boot, because a
     /// power failure may have lost the journal's newest events.
     /// </summary>
-    public bool NeedsConfirmation { get; set; }
+    public bool NeedsCidrConfirmation { get; set; }
 
     public Readiness Check()
     {
@@ -36,7 +36,7 @@ public sealed class AgentReadiness(
             return NotAvailable("this node has no pod CIDR yet"
                 + (store.Fault is { } storeFault ? $"; the cluster store: {storeFault}" : PodCidrSourceHint()));
         }
-        if (NeedsConfirmation)
+        if (NeedsCidrConfirmation)
         {
             return NotAvailable(
                 $"the cluster store has not confirmed this node's pod CIDR since the boot or a change of cluster: {store.Fault ?? "waiting for its response"}");

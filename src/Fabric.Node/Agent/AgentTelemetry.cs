@@ -54,7 +54,7 @@ public sealed partial class AgentTelemetry(ILoggerFactory loggers, JournalHealth
 
     public void AppendOutcomeUnknown(PersistenceId id, string reason)
     {
-        metrics?.AppendUnknown();
+        metrics?.AppendOutcomeUnknown();
         journal.WriteFailed(reason);
         _entityLog.LogWarning("a journal write to {Stream} may have failed; check the disk of the state directory: {Reason}", id, reason);
     }

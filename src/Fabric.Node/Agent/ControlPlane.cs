@@ -108,7 +108,7 @@ internal static class ControlPlane
         {
             var (journal, health, metrics) = (s.Create<JournalMaintenance>(), s.GetRequiredService<JournalHealth>(), s.GetService<NodeMetrics>());
             s.GetRequiredService<NodeProjection>().Changed += health.WriteSucceeded;
-            s.GetRequiredService<AgentTelemetry>().ClockStepDetected += by => journal.Record(new NodeEvent.ClockStepped(by));
+            s.GetRequiredService<AgentTelemetry>().ClockStepDetected += offset => journal.Record(new NodeEvent.ClockStepped(offset));
             // The node's entity retries writing this event, and the first success shows that the disk has recovered.
             health.Failed += reason => journal.Record(new NodeEvent.JournalUnwritable(reason));
             health.Failed += _ => metrics?.SetJournalWritable(false);
@@ -159,7 +159,7 @@ internal static class ControlPlane
                 access, s.GetRequiredService<NodeParameters>(), s.Create<LocalNodeServices>(), s.GetRequiredService<AgentIdentity>().Incarnation,
                 s.GetRequiredService<ClusterFeatures>(), s.GetService<IKubernetesLink>(), () =>
                 {
-                    readiness.NeedsConfirmation = false;
+                    readiness.NeedsCidrConfirmation = false;
                     access.ConfirmBoot();
                 }, s.GetRequiredService<TimeProvider>(), s.GetRequiredService<ILoggerFactory>())
             {
@@ -196,7 +196,7 @@ internal static class ControlPlane
     private static LinuxKernel OpenKernel(IServiceProvider services)
     {
         var (options, log) = (services.GetRequiredService<NodeOptions>(), services.GetLogger<LinuxKernel>());
-        var settings = new SysctlBackup(services.GetRequiredService<StateDirectory>().Path, services.GetRequiredService<NodeParameters>().BootId);
+        var backup = new SysctlBackup(services.GetRequiredService<StateDirectory>().Path, services.GetRequiredService<NodeParameters>().BootId);
         var sysctl = new Sysctl(options.SysctlDir);
         try
         {
@@ -210,7 +210,7 @@ internal static class ControlPlane
         }
         try
         {
-            return new LinuxKernel(options.DatapathType == "netdev", sysctl, log, change => RecordSysctl(settings, change, log));
+            return new LinuxKernel(options.DatapathType == "netdev", sysctl, log, change => RecordSysctl(backup, change, log));
         }
         catch (NetlinkException e)
         {
@@ -218,11 +218,11 @@ internal static class ControlPlane
         }
     }
 
-    private static void RecordSysctl(SysctlBackup settings, SysctlChange change, ILogger log)
+    private static void RecordSysctl(SysctlBackup backup, SysctlChange change, ILogger log)
     {
         try
         {
-            settings.RecordOriginal(change);
+            backup.RecordOriginal(change);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

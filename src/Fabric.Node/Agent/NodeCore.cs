@@ -21,7 +21,7 @@ namespace Fabric.Node.Agent;
 /// crashed before the confirmation.
 /// </param>
 internal sealed class NodeCore(
-    NodeParameters node, NodeProjection projection, NodeReconcilers reconcilers, JournalMaintenance journal, JournalRebuilder rebuild,
+    NodeParameters node, NodeProjection projection, NodeReconcilers reconcilers, JournalMaintenance journal, JournalRebuilder rebuilder,
     Recovery recovery, PodCidrReconciler podCidrs, AgentReadiness readiness, IEnumerable<IAgentPart> parts, TimeProvider time, ILogger<NodeCore> log,
     BootConfirmed? isBootConfirmed = null)
 {
@@ -54,8 +54,8 @@ internal sealed class NodeCore(
 
     /// <summary>Recovers, then reconciles and runs the agent's components until cancelled.</summary>
     /// <param name="replaced">The event that records the journal's replacement; null if it was not replaced.</param>
-    /// <param name="recovered">Called once recovery no longer blocks ADD.</param>
-    public async Task RunAsync(NodeEvent.JournalReplaced? replaced, Action recovered, CancellationToken cancellationToken)
+    /// <param name="onRecovered">Called once recovery no longer blocks ADD.</param>
+    public async Task RunAsync(NodeEvent.JournalReplaced? replaced, Action onRecovered, CancellationToken cancellationToken)
     {
         using var stopping = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var recoveryDone = new TaskCompletionSource();
@@ -65,7 +65,7 @@ internal sealed class NodeCore(
         void Recovered()
         {
             recoveryDone.TrySetResult();
-            recovered();
+            onRecovered();
         }
 
         async Task RunPartAsync(IAgentPart part)
@@ -76,19 +76,19 @@ internal sealed class NodeCore(
         }
     }
 
-    private async Task RecoverAndReconcileAsync(NodeEvent.JournalReplaced? replaced, Action recovered, CancellationToken cancellationToken)
+    private async Task RecoverAndReconcileAsync(NodeEvent.JournalReplaced? replaced, Action onRecovered, CancellationToken cancellationToken)
     {
         using var stopping = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         // A node that has never run needs no confirmation: it gets its pod CIDRs from the store anyway.
         var hasRunBefore = projection.State.Agent is not null;
         var newBoot = projection.State.Agent is { } before && before.BootId != node.BootId;
-        var projecting = projection.RunAsync(stopping.Token);
+        var projectionTask = projection.RunAsync(stopping.Token);
         var started = await journal.RecordStartAsync(newBoot, stopping.Token);
-        readiness.NeedsConfirmation = hasRunBefore && !(isBootConfirmed?.Invoke() ?? !newBoot);
+        readiness.NeedsCidrConfirmation = hasRunBefore && !(isBootConfirmed?.Invoke() ?? !newBoot);
         if (replaced is not null)
         {
             journal.Record(replaced);
-            await rebuild.RunAsync(stopping.Token);
+            await rebuilder.RunAsync(stopping.Token);
             await projection.WhenAppliedAsync(projection.Journal.LastOrdering, stopping.Token);
             ClusterChangeGuard.ThrowIfRenamed(node, projection.State);
         }
@@ -97,12 +97,12 @@ internal sealed class NodeCore(
         if (!projection.State.PodCidrs.IsEmpty)
             await podCidrs.AdoptAsync(projection.State.PodCidrs, CorrelationId.None, started);
         readiness.HasRecovered = true;
-        recovered();
+        onRecovered();
         if (replaced is not null)
             await WaitForSyncAsync(stopping.Token);
         await TaskGroup.RunAsync(
             [
-                projecting,
+                projectionTask,
                 .. reconcilers.StartAll(stopping.Token),
                 RunPeriodicallyAsync(JournalProbeInterval, () => RetryJournalAsync(stopping.Token), stopping.Token),
                 RunPeriodicallyAsync(OrphanCheckInterval, () => recovery.DetectOrphansAsync(stopping.Token), stopping.Token),

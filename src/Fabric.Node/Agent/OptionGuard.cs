@@ -24,20 +24,20 @@ internal sealed class OptionGuard(NodeOptions desired, NodeProjection projection
 
     private readonly string? _previousStore = directory.LastClusterStore;
     private OptionReview _review = new(desired, []);
-    private ObservedClusterSettings _facts = new();
+    private ObservedClusterSettings _observed = new();
     private ClusterLink? _cluster;
     private string[] _logged = [];
     private bool _hasReadStore;
 
     /// <summary>The cluster settings that show a previously refused option value to be correct. Set when <see cref="RunAsync"/> returns.</summary>
-    public ObservedClusterSettings? Approval { get; private set; }
+    public ObservedClusterSettings? ConfirmedSettings { get; private set; }
 
-    /// <param name="approval">The cluster settings that made the previous run in this process restart, or null.</param>
+    /// <param name="confirmed">The cluster settings that made the previous run in this process restart, or null.</param>
     /// <returns>The options to run with.</returns>
-    public async Task<NodeOptions> ReviewAsync(ObservedClusterSettings? approval, CancellationToken cancellationToken)
+    public async Task<NodeOptions> ReviewAsync(ObservedClusterSettings? confirmed, CancellationToken cancellationToken)
     {
-        _facts = new ObservedClusterSettings(approval?.Overlay, approval?.ServiceRanges ?? await ReadServiceRangesAsync(cancellationToken));
-        _review = OptionReview.Of(desired, projection.State, _facts);
+        _observed = new ObservedClusterSettings(confirmed?.Overlay, confirmed?.ServiceRanges ?? await ReadServiceRangesAsync(cancellationToken));
+        _review = OptionReview.Of(desired, projection.State, _observed);
         LogFaults();
         return _review.Effective;
     }
@@ -50,7 +50,7 @@ internal sealed class OptionGuard(NodeOptions desired, NodeProjection projection
     }
 
     /// <summary>Makes the readiness probe fail while there is a problem with an option.</summary>
-    public Readiness Apply(Readiness readiness) =>
+    public Readiness ApplyToReadiness(Readiness readiness) =>
         Faults() is [_, ..] faults ? new Readiness((int)CniErrorCode.NotAvailable, string.Join("; ", faults)) : readiness;
 
     public AgentStatus AddTo(AgentStatus status) => Faults() is [_, ..] faults
@@ -100,7 +100,7 @@ internal sealed class OptionGuard(NodeOptions desired, NodeProjection projection
         if (!_hasReadStore && cluster is { Overlay: not null, StoreFault: null })
             SaveStoreAddress();
         LogFaults();
-        return cluster.Overlay != _facts.Overlay && TryApprove(_facts with { Overlay = cluster.Overlay });
+        return cluster.Overlay != _observed.Overlay && TryAcceptRefused(_observed with { Overlay = cluster.Overlay });
     }, cancellationToken);
 
     private async Task WatchServiceRangesAsync(CancellationToken cancellationToken)
@@ -113,16 +113,16 @@ internal sealed class OptionGuard(NodeOptions desired, NodeProjection projection
             await Task.Delay(isRefused ? backoff.Next() : Timeout.InfiniteTimeSpan, time, cancellationToken);
             ranges = await ReadServiceRangesAsync(cancellationToken);
         }
-        while (!TryApprove(_facts with { ServiceRanges = ranges }));
+        while (!TryAcceptRefused(_observed with { ServiceRanges = ranges }));
     }
 
-    private bool TryApprove(ObservedClusterSettings facts)
+    private bool TryAcceptRefused(ObservedClusterSettings observed)
     {
-        _facts = facts;
-        if (OptionReview.Of(desired, projection.State, facts).Refusals.Length >= _review.Refusals.Length)
+        _observed = observed;
+        if (OptionReview.Of(desired, projection.State, observed).Refusals.Length >= _review.Refusals.Length)
             return false;
         log.LogInformation("the changed options match the cluster: the agent restarts to apply them");
-        Approval = facts;
+        ConfirmedSettings = observed;
         return true;
     }
 

@@ -21,7 +21,7 @@ internal static class StartOptions
         var connections = new SharedApiConnections();
         var needsDetection = DetectedOptions.AutoOptionsOf(raw).Any();
         using var api = (needsDetection || steps.Any(step => step.UsesApi(raw))) && NodeOptionsParser.KubernetesOf(raw) is { } target
-            ? OpenApi(Locate(target), isFromStore: raw.Text("kubernetes") == "auto", time) : null;
+            ? OpenApi(ResolveTarget(target), isFromStore: raw.Text("kubernetes") == "auto", time) : null;
         var fault = needsDetection && api is not null ? await new DetectedOptions(raw, report).ApplyAsync(api, time, cancellationToken) : null;
         if (DetectedOptions.AutoOptionsOf(raw).ToList() is { Count: > 0 } undetected)
         {
@@ -39,12 +39,12 @@ internal static class StartOptions
         onValidated.ForEach(action => action?.Invoke(options));
         return options with
         {
-            Kubernetes = options.Kubernetes is { } kubernetes ? Locate(kubernetes) : null,
+            Kubernetes = options.Kubernetes is { } kubernetes ? ResolveTarget(kubernetes) : null,
             ClusterStore = options.ClusterStore is ClusterStoreUri.Kubernetes store
-                ? new ClusterStoreUri.Kubernetes(Locate(store.Target)) : options.ClusterStore,
+                ? new ClusterStoreUri.Kubernetes(ResolveTarget(store.Target)) : options.ClusterStore,
         };
 
-        KubernetesTarget Locate(KubernetesTarget configured) => IStartStep.LocateApi(configured, raw, time) with { Connections = connections };
+        KubernetesTarget ResolveTarget(KubernetesTarget configured) => IStartStep.LocateApi(configured, raw, time) with { Connections = connections };
     }
 
     /// <summary>Reads the configuration. It does not contact the server.</summary>

@@ -21,7 +21,7 @@ public sealed class CheckCommands(string version, TimeProvider time)
     };
 
     /// <summary><c>fabric-node check</c></summary>
-    public Command Check()
+    public Command CreateCheck()
     {
         var nodeAddresses = AddressOption("--node-address", "An InternalIP of this node's Node object.");
         var peers = AddressOption("--peer-address", "An address of another node.");
@@ -36,8 +36,8 @@ public sealed class CheckCommands(string version, TimeProvider time)
             var network = new NetworkChecks(options, parsed.GetValue(nodeAddresses) ?? [], parsed.GetValue(peers) ?? []);
             var report = new NodeReport(
             [
-                KernelChecks.Modules(options, host, File.ReadAllText("/proc/sys/kernel/osrelease").Trim(), Linux.Netlink.GenericNetlink.HasFamily),
-                KernelChecks.Nftables(),
+                KernelChecks.CheckModules(options, host, File.ReadAllText("/proc/sys/kernel/osrelease").Trim(), Linux.Netlink.GenericNetlink.HasFamily),
+                KernelChecks.CheckNftables(),
                 await OvsCheck.RunAsync(options, host, parsed.GetValue(installsOvs), time, cancellationToken),
                 .. network.Run(),
                 FirewallCheck.Run(),
@@ -50,7 +50,7 @@ public sealed class CheckCommands(string version, TimeProvider time)
     }
 
     /// <summary><c>fabric-node dry-run</c></summary>
-    public Command DryRun()
+    public Command CreateDryRun()
     {
         var command = new Command("dry-run", "Replays this node's journal, and lists the flows and verdicts that this version would change. "
             + "fabric check upgrade runs it on each node.\n\nExample:\n  fabric-node dry-run --config /etc/fabric/fabric.yaml") { _config, _host };

@@ -41,8 +41,8 @@ internal sealed class DryRun(NodeOptions options, string journal, string version
     {
         await using var history = await NodeHistory.OpenAsync(journal, cancellationToken);
         var past = await FeatureStates.LoadAllAsync(history, await history.StateAtAsync((EventBound?)null, cancellationToken), cancellationToken);
-        if (past.StopReason is { } stop)
-            throw new HistoryException($"version {version} can't replay the journal: {stop}");
+        if (past.StopReason is { } stopReason)
+            throw new HistoryException($"version {version} can't replay the journal: {stopReason}");
         // Ignore other programs' changes to the bridge, because this version did not cause them.
         var before = await PastNode.FromStateAsync(past with { State = past.State with { Drift = null } }, new FlowTexts(history), cancellationToken);
         var plan = AgentFeature.NewFlowPlan(options);
@@ -52,11 +52,11 @@ internal sealed class DryRun(NodeOptions options, string journal, string version
         var (old, planned) = (TextsOf(before), TextsOf(after));
         PacketQuery[] packets = old.SetEquals(planned) ? [] : [.. DryRunPackets.Of(before.State, Path.GetDirectoryName(journal)!)];
         var verdicts = ImmutableArray.CreateBuilder<VerdictChange>();
-        var exchanges = new ExchangeSimulator(new RecordedTracer());
+        var simulator = new ExchangeSimulator(new RecordedTracer());
         foreach (var packet in packets)
         {
-            var oldResult = await exchanges.SimulateAsync([before], packet, cancellationToken);
-            var newResult = await exchanges.SimulateAsync([after], packet, cancellationToken);
+            var oldResult = await simulator.SimulateAsync([before], packet, cancellationToken);
+            var newResult = await simulator.SimulateAsync([after], packet, cancellationToken);
             // A drop in another table is the same verdict.
             if (oldResult.IsAnswered != newResult.IsAnswered || oldResult.IsAnswered && oldResult.ToString() != newResult.ToString())
                 verdicts.Add(new VerdictChange(packet.ToString(), oldResult.ToString(), newResult.ToString(), oldResult.IsAnswered && !newResult.IsAnswered));

@@ -19,7 +19,7 @@ internal static class KernelChecks
 
     /// <param name="release">The kernel release, as <c>uname -r</c> prints it.</param>
     /// <param name="hasFamily">Whether the kernel has a generic netlink family.</param>
-    public static CheckResult Modules(NodeOptions options, HostFileSystem host, string release, Func<string, bool> hasFamily)
+    public static CheckResult CheckModules(NodeOptions options, HostFileSystem host, string release, Func<string, bool> hasFamily)
     {
         const string Name = "kernel-modules";
         if (!DatapathTypes.IsKernel(options.DatapathType))
@@ -41,7 +41,7 @@ internal static class KernelChecks
         bool IsBuiltIn(string module) => module == "openvswitch" ? hasFamily("ovs_datapath") : featureModules.Contains(module) && hasFamily(module);
     }
 
-    public static CheckResult Nftables()
+    public static CheckResult CheckNftables()
     {
         const string Name = "nftables";
         try

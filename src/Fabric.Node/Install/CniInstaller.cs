@@ -41,13 +41,13 @@ public sealed class CniInstaller(
     public string? Fault => _fault ?? _precedenceFault;
 
     /// <summary>The files that are installed, by their paths on the host; null while one is missing. Any thread.</summary>
-    public string? Installed { get; private set; }
+    public string? InstalledPaths { get; private set; }
 
     public bool StartsBeforeRecovery => true;
 
     public AgentStatus AddTo(AgentStatus status) =>
         Fault is { } fault ? status.WithConditions(fault).WithObjectCondition(new("Installed", false, "NotWritten", fault))
-        : Installed is { } files ? status.WithObjectCondition(new("Installed", true, "Written", files))
+        : InstalledPaths is { } files ? status.WithObjectCondition(new("Installed", true, "Written", files))
         : status;
 
     /// <summary>Keeps the files installed until cancelled. Disk access runs off the event loop.</summary>
@@ -81,10 +81,10 @@ public sealed class CniInstaller(
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             WarnOnce(ref _fault, $"the CNI plugin is not installed on the host: {e.Message}");
-            Installed = null;
+            InstalledPaths = null;
             return RetryInterval;
         }
-        Installed = string.Join(", ", desired.Binaries.Take(1).Append(desired.Configuration).OfType<string>().Select(HostPathOf));
+        InstalledPaths = string.Join(", ", desired.Binaries.Take(1).Append(desired.Configuration).OfType<string>().Select(HostPathOf));
         return CheckInterval;
     }
 

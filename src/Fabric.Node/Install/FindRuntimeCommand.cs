@@ -28,9 +28,9 @@ public static class FindRuntimeCommand
         {
             try
             {
-                var tree = new HostFileSystem(parsed.GetValue(host)!.TrimEnd('/'));
+                var hostFiles = new HostFileSystem(parsed.GetValue(host)!.TrimEnd('/'));
                 var mounts = File.ReadAllText("/proc/self/mountinfo");
-                new RuntimeLinks(parsed.GetValue(stateDir)!).Write(RuntimeDirectories.Find(tree, mounts), tree, mounts, Console.WriteLine);
+                new RuntimeLinks(parsed.GetValue(stateDir)!).Write(RuntimeDirectories.Find(hostFiles, mounts), hostFiles, mounts, Console.WriteLine);
                 return 0;
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)

@@ -14,7 +14,7 @@ public sealed class HostPaths
     private readonly Dictionary<string, string> _hostPaths;
     private readonly string _mounts;
 
-    private HostPaths(Dictionary<string, string> names, string mounts) => (_hostPaths, _mounts) = (names, mounts);
+    private HostPaths(Dictionary<string, string> hostPaths, string mounts) => (_hostPaths, _mounts) = (hostPaths, mounts);
 
     /// <summary>Reads the mapping that <see cref="Record"/> wrote. Without one, paths are not translated.</summary>
     /// <param name="mounts">This process's <c>/proc/self/mountinfo</c>.</param>

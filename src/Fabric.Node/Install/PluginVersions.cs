@@ -21,7 +21,7 @@ internal sealed class PluginVersions(string path, TimeSpan timeout, TimeProvider
         ["CNI_COMMAND"] = "VERSION", ["CNI_CONTAINERID"] = "none", ["CNI_NETNS"] = "none", ["CNI_IFNAME"] = "none", ["CNI_PATH"] = "none",
     };
 
-    private (DateTime Written, long Length) _cachedStamp;
+    private (DateTime Written, long Length) _cachedFileStamp;
     private ImmutableArray<string> _cachedVersions;
 
     /// <summary>The versions that the plugin supports; empty if it is not installed.</summary>
@@ -32,8 +32,8 @@ internal sealed class PluginVersions(string path, TimeSpan timeout, TimeProvider
         if (!file.Exists)
             return [];
         var stamp = (file.LastWriteTimeUtc, file.Length);
-        if (_cachedVersions.IsDefault || _cachedStamp != stamp)
-            (_cachedVersions, _cachedStamp) = (ParseVersions(await RunAsync()), stamp);
+        if (_cachedVersions.IsDefault || _cachedFileStamp != stamp)
+            (_cachedVersions, _cachedFileStamp) = (ParseVersions(await RunAsync()), stamp);
         return _cachedVersions;
     }
 

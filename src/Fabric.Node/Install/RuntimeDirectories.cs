@@ -28,10 +28,10 @@ public sealed partial record RuntimeDirectories(string Source, string BinDir, st
     {
         if (mounts.Contains("/containers/storage/", StringComparison.Ordinal) && CrioConfiguration.IsInstalled(host))
             return CrioConfiguration.Read(host);
-        foreach (var data in BundledContainerd().Matches(mounts).Select(m => m.Groups["data"].Value).Concat(RancherDataDirs).Distinct())
+        foreach (var dataDir in BundledContainerd().Matches(mounts).Select(m => m.Groups["data"].Value).Concat(RancherDataDirs).Distinct())
         {
             // This file may be left over from an earlier k3s installation, although another runtime runs this container.
-            var file = $"{data}/agent/etc/containerd/config.toml";
+            var file = $"{dataDir}/agent/etc/containerd/config.toml";
             if (mounts.Contains("/agent/containerd/", StringComparison.Ordinal) && host.Resolve(file) is not null
                 && ContainerdConfiguration.Read(host, file) is { } bundled)
                 return bundled;
@@ -41,11 +41,11 @@ public sealed partial record RuntimeDirectories(string Source, string BinDir, st
     }
 
     /// <summary>If there are several plugin directories, prefers the one with the <c>loopback</c> plugin, which the runtime needs.</summary>
-    internal static RuntimeDirectories Of(string runtime, string file, HostFileSystem host, string[] bins, string conf)
+    internal static RuntimeDirectories Of(string runtime, string file, HostFileSystem host, string[] binDirs, string confDir)
     {
-        var bin = bins.FirstOrDefault(b => host.Resolve($"{b}/{Loopback}") is not null)
-            ?? bins.FirstOrDefault(b => host.Resolve(b) is not null) ?? bins.FirstOrDefault() ?? DefaultBinDir;
-        return new RuntimeDirectories($"{runtime}, {file}", TrimTrailingSlash(bin), TrimTrailingSlash(conf.Length > 0 ? conf : DefaultConfDir));
+        var bin = binDirs.FirstOrDefault(b => host.Resolve($"{b}/{Loopback}") is not null)
+            ?? binDirs.FirstOrDefault(b => host.Resolve(b) is not null) ?? binDirs.FirstOrDefault() ?? DefaultBinDir;
+        return new RuntimeDirectories($"{runtime}, {file}", TrimTrailingSlash(bin), TrimTrailingSlash(confDir.Length > 0 ? confDir : DefaultConfDir));
     }
 
     private static string TrimTrailingSlash(string directory) => directory.Length > 1 ? directory.TrimEnd('/') : directory;

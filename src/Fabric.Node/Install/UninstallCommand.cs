@@ -53,18 +53,18 @@ internal static class UninstallCommand
             errors.ForEach(error => Console.Error.WriteLine($"fabric-node: {error}"));
             if (errors.Count > 0)
                 return 2;
-            Uninstallation Uninstaller(Action<string> report) => new(raw.Text("state-dir")!, [raw.Text("cni-socket")!, raw.Text("admin-socket")!],
+            Uninstallation CreateUninstallation(Action<string> report) => new(raw.Text("state-dir")!, [raw.Text("cni-socket")!, raw.Text("admin-socket")!],
                 raw.Text("ovs-db")!, new Sysctl(raw.Text("sysctl-dir")!), features, time, report)
             {
                 CleanNodeObjectAsync = nodeCleanup is null ? null : nodeCleanup.RemoveAsync,
             };
             if (!parsed.GetValue(stay))
             {
-                return await TryAsync(Uninstaller(Console.WriteLine), parsed.GetValue(force),
+                return await TryAsync(CreateUninstallation(Console.WriteLine), parsed.GetValue(force),
                     m => Console.Error.WriteLine($"fabric-node: {m}"), cancellationToken) ? 0 : 1;
             }
             await using var probe = IPEndPoint.TryParse(parsed.GetValue(health)!, out var address) ? new UninstallationProbe(address) : null;
-            return await RetryThenWaitAsync(Uninstaller, parsed.GetValue(force), probe, time, cancellationToken);
+            return await RetryThenWaitAsync(CreateUninstallation, parsed.GetValue(force), probe, time, cancellationToken);
         });
         return command;
     }

@@ -97,7 +97,7 @@ public sealed class Uninstallation(
     private void RemoveIfEmpty(IEnumerable<string> directories)
     {
         foreach (var directory in directories.Where(d => Directory.Exists(d) && !Directory.EnumerateFileSystemEntries(d).Any()))
-            RemoveEmpty(directory);
+            RemoveDirectory(directory);
     }
 
     private void RemoveState()
@@ -116,7 +116,7 @@ public sealed class Uninstallation(
         RemoveIfEmpty([stateDir]);
     }
 
-    private void RemoveEmpty(string directory)
+    private void RemoveDirectory(string directory)
     {
         try
         {

@@ -19,7 +19,7 @@ internal readonly record struct Bits128(ulong High, ulong Low)
         _ => new(0, (1UL << count) - 1),
     };
 
-    internal int Count => BitOperations.PopCount(High) + BitOperations.PopCount(Low);
+    internal int PopCount => BitOperations.PopCount(High) + BitOperations.PopCount(Low);
 
     internal UInt128 ToNumber() => new(High, Low);
 

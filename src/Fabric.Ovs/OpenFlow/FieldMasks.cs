@@ -28,7 +28,7 @@ internal static class FieldMasks
         return (shifted, mask);
     }
 
-    public static Bits128 OfPrefix(OxmField field, IPAddress address, int prefix)
+    public static Bits128 PrefixMask(OxmField field, IPAddress address, int prefix)
     {
         ArgumentNullException.ThrowIfNull(address);
         var family = field.Bits == 32 ? AddressFamily.InterNetwork : AddressFamily.InterNetworkV6;

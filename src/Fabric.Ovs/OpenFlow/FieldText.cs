@@ -29,12 +29,12 @@ internal static class FieldText
         }
         else
         {
-            AppendSpecial(s, field, value, mask);
+            AppendTypedValue(s, field, value, mask);
         }
     }
 
     /// <summary>Appends an address, port or flag value. These have the same form in a match and in set_field.</summary>
-    internal static void AppendSpecial(StringBuilder s, OxmField field, Bits128 value, Bits128 mask)
+    internal static void AppendTypedValue(StringBuilder s, OxmField field, Bits128 value, Bits128 mask)
     {
         var exact = mask == field.FullMask;
         switch (field.Format)
@@ -88,7 +88,7 @@ internal static class FieldText
         for (var i = 0; i < 8; i++)
         {
             var run = 0;
-            while (i + run < 8 && Group(value, i + run) == 0) run++;
+            while (i + run < 8 && Ipv6Group(value, i + run) == 0) run++;
             if (run > length) (start, length) = (i, run);
             i += run;
         }
@@ -102,13 +102,13 @@ internal static class FieldText
                 continue;
             }
 
-            if (i == 6 && start == 0 && (length == 6 || (length == 5 && Group(value, 5) == 0xffff)))
+            if (i == 6 && start == 0 && (length == 6 || (length == 5 && Ipv6Group(value, 5) == 0xffff)))
             {
                 AppendIpv4(s, (uint)value);
                 return;
             }
 
-            s.Append(CultureInfo.InvariantCulture, $"{Group(value, i):x}");
+            s.Append(CultureInfo.InvariantCulture, $"{Ipv6Group(value, i):x}");
             if (i < 7) s.Append(':');
         }
     }
@@ -148,13 +148,13 @@ internal static class FieldText
         return value;
     }
 
-    private static uint Group(Bits128 value, int index) => (uint)(value >> (112 - 16 * index)) & 0xffff;
+    private static uint Ipv6Group(Bits128 value, int index) => (uint)(value >> (112 - 16 * index)) & 0xffff;
 
     private static void AppendMask(StringBuilder s, Bits128 mask, int width)
     {
         if (mask == Bits128.Ones(width)) return;
         s.Append('/');
-        if (mask == (Bits128.Ones(width) << (width - mask.Count) & Bits128.Ones(width))) s.Append(mask.Count);
+        if (mask == (Bits128.Ones(width) << (width - mask.PopCount) & Bits128.Ones(width))) s.Append(mask.PopCount);
         else if (width == 32) AppendIpv4(s, (uint)mask);
         else AppendIpv6(s, mask);
     }

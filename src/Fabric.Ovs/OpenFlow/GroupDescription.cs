@@ -69,13 +69,13 @@ public sealed record GroupBucket(uint Id, ushort Weight, OfPort? WatchPort, uint
         w.U32(Id);
         foreach (var action in Actions) action.WriteTo(w);
         w.SetU16(start + 2, w.Length - start - 8);
-        if (Weight != 0) Property(w, 0, (uint)Weight << 16);
-        if (WatchPort is { } port) Property(w, 1, port.Value);
-        if (WatchGroup is { } group) Property(w, 2, group);
+        if (Weight != 0) WriteProperty(w, 0, (uint)Weight << 16);
+        if (WatchPort is { } port) WriteProperty(w, 1, port.Value);
+        if (WatchGroup is { } group) WriteProperty(w, 2, group);
         w.SetU16(start, w.Length - start);
     }
 
-    private static void Property(WireWriter w, ushort type, uint value)
+    private static void WriteProperty(WireWriter w, ushort type, uint value)
     {
         w.U16(type);
         w.U16(8);

@@ -86,16 +86,16 @@ public sealed partial class Match
     }
 
     /// <summary>IPv4 source inside the prefix; host bits of the address are ignored.</summary>
-    public Match NwSrc(IPAddress address, int prefix = 32) => Prefix(OxmField.IpSrc, address, prefix);
+    public Match NwSrc(IPAddress address, int prefix = 32) => WithPrefix(OxmField.IpSrc, address, prefix);
 
     /// <summary>IPv4 destination inside the prefix; host bits of the address are ignored.</summary>
-    public Match NwDst(IPAddress address, int prefix = 32) => Prefix(OxmField.IpDst, address, prefix);
+    public Match NwDst(IPAddress address, int prefix = 32) => WithPrefix(OxmField.IpDst, address, prefix);
 
     /// <summary>IPv6 source inside the prefix; host bits of the address are ignored.</summary>
-    public Match Ipv6Src(IPAddress address, int prefix = 128) => Prefix(OxmField.Ipv6Src, address, prefix);
+    public Match Ipv6Src(IPAddress address, int prefix = 128) => WithPrefix(OxmField.Ipv6Src, address, prefix);
 
     /// <summary>IPv6 destination inside the prefix; host bits of the address are ignored.</summary>
-    public Match Ipv6Dst(IPAddress address, int prefix = 128) => Prefix(OxmField.Ipv6Dst, address, prefix);
+    public Match Ipv6Dst(IPAddress address, int prefix = 128) => WithPrefix(OxmField.Ipv6Dst, address, prefix);
 
     /// <summary>IP protocol; the Ethernet type must be set.</summary>
     public Match NwProto(byte protocol) => With(OxmField.NwProto, protocol);
@@ -120,11 +120,11 @@ public sealed partial class Match
 
     /// <summary>Source port of the protocol chosen before.</summary>
     /// <exception cref="InvalidOperationException">The protocol is not TCP, UDP or SCTP.</exception>
-    public Match TpSrc(ushort port, ushort mask = 0xffff) => With(Transport(source: true), port, mask);
+    public Match TpSrc(ushort port, ushort mask = 0xffff) => With(TransportPortField(source: true), port, mask);
 
     /// <summary>Destination port of the protocol chosen before.</summary>
     /// <exception cref="InvalidOperationException">The protocol is not TCP, UDP or SCTP.</exception>
-    public Match TpDst(ushort port, ushort mask = 0xffff) => With(Transport(source: false), port, mask);
+    public Match TpDst(ushort port, ushort mask = 0xffff) => With(TransportPortField(source: false), port, mask);
 
     /// <summary>TCP flags under a mask (bit 0 fin, 1 syn, 2 rst, 3 psh, 4 ack, …).</summary>
     public Match TcpFlags(ushort flags, ushort mask = 0xfff) => With(OxmField.TcpFlags, flags, mask);
@@ -142,7 +142,7 @@ public sealed partial class Match
     public Match IcmpV6Code(byte code) => With(OxmField.Icmpv6Code, code);
 
     /// <summary>Target of a neighbour solicitation or advertisement.</summary>
-    public Match NdTarget(IPAddress address, int prefix = 128) => Prefix(OxmField.NdTarget, address, prefix);
+    public Match NdTarget(IPAddress address, int prefix = 128) => WithPrefix(OxmField.NdTarget, address, prefix);
 
     /// <summary>Source link-layer address option of a neighbour solicitation.</summary>
     public Match NdSll(EthAddr address) => With(OxmField.NdSll, address.Value);
@@ -154,10 +154,10 @@ public sealed partial class Match
     public Match ArpOp(byte opcode) => With(OxmField.ArpOp, opcode);
 
     /// <summary>ARP sender protocol address.</summary>
-    public Match ArpSpa(IPAddress address, int prefix = 32) => Prefix(OxmField.ArpSpa, address, prefix);
+    public Match ArpSpa(IPAddress address, int prefix = 32) => WithPrefix(OxmField.ArpSpa, address, prefix);
 
     /// <summary>ARP target protocol address.</summary>
-    public Match ArpTpa(IPAddress address, int prefix = 32) => Prefix(OxmField.ArpTpa, address, prefix);
+    public Match ArpTpa(IPAddress address, int prefix = 32) => WithPrefix(OxmField.ArpTpa, address, prefix);
 
     /// <summary>ARP sender hardware address.</summary>
     public Match ArpSha(EthAddr address) => With(OxmField.ArpSha, address.Value);
@@ -165,7 +165,7 @@ public sealed partial class Match
     /// <summary>ARP target hardware address.</summary>
     public Match ArpTha(EthAddr address) => With(OxmField.ArpTha, address.Value);
 
-    private OxmField Transport(bool source) => (Find(OxmField.NwProto) is { } p ? (uint)p.ValueBits : 0) switch
+    private OxmField TransportPortField(bool source) => (Find(OxmField.NwProto) is { } p ? (uint)p.ValueBits : 0) switch
     {
         6 => source ? OxmField.TcpSrc : OxmField.TcpDst,
         17 => source ? OxmField.UdpSrc : OxmField.UdpDst,
@@ -173,9 +173,9 @@ public sealed partial class Match
         _ => throw new InvalidOperationException("a transport port needs TCP, UDP or SCTP to be chosen before"),
     };
 
-    private Match Prefix(OxmField field, IPAddress address, int prefix)
+    private Match WithPrefix(OxmField field, IPAddress address, int prefix)
     {
-        var mask = FieldMasks.OfPrefix(field, address, prefix);
+        var mask = FieldMasks.PrefixMask(field, address, prefix);
         return Require(field, FieldText.ToNumber(address) & mask, mask);
     }
 }

@@ -13,16 +13,16 @@ public sealed partial class Match
     public Match TunId(ulong id, ulong mask = ulong.MaxValue) => With(OxmField.TunId, id, mask);
 
     /// <summary>Outer IPv4 source.</summary>
-    public Match TunSrc(IPAddress address, int prefix = 32) => Prefix(OxmField.TunSrc, address, prefix);
+    public Match TunSrc(IPAddress address, int prefix = 32) => WithPrefix(OxmField.TunSrc, address, prefix);
 
     /// <summary>Outer IPv4 destination.</summary>
-    public Match TunDst(IPAddress address, int prefix = 32) => Prefix(OxmField.TunDst, address, prefix);
+    public Match TunDst(IPAddress address, int prefix = 32) => WithPrefix(OxmField.TunDst, address, prefix);
 
     /// <summary>Outer IPv6 source.</summary>
-    public Match TunIpv6Src(IPAddress address, int prefix = 128) => Prefix(OxmField.TunIpv6Src, address, prefix);
+    public Match TunIpv6Src(IPAddress address, int prefix = 128) => WithPrefix(OxmField.TunIpv6Src, address, prefix);
 
     /// <summary>Outer IPv6 destination.</summary>
-    public Match TunIpv6Dst(IPAddress address, int prefix = 128) => Prefix(OxmField.TunIpv6Dst, address, prefix);
+    public Match TunIpv6Dst(IPAddress address, int prefix = 128) => WithPrefix(OxmField.TunIpv6Dst, address, prefix);
 
     /// <summary>Register 0–15.</summary>
     public Match Reg(int index, uint value, uint mask = uint.MaxValue) => With(OxmField.Registers[index], value, mask);
@@ -63,16 +63,16 @@ public sealed partial class Match
     public Match CtLabel(UInt128 value, UInt128 mask) => With(OxmField.CtLabel, value, mask);
 
     /// <summary>IPv4 source of the connection's first packet; needs <see cref="Ip"/> and a valid state.</summary>
-    public Match CtNwSrc(IPAddress address, int prefix = 32) => Prefix(OxmField.CtNwSrc, address, prefix);
+    public Match CtNwSrc(IPAddress address, int prefix = 32) => WithPrefix(OxmField.CtNwSrc, address, prefix);
 
     /// <summary>IPv4 destination of the connection's first packet; needs <see cref="Ip"/> and a valid state.</summary>
-    public Match CtNwDst(IPAddress address, int prefix = 32) => Prefix(OxmField.CtNwDst, address, prefix);
+    public Match CtNwDst(IPAddress address, int prefix = 32) => WithPrefix(OxmField.CtNwDst, address, prefix);
 
     /// <summary>IPv6 source of the connection's first packet; needs <see cref="Ipv6"/> and a valid state.</summary>
-    public Match CtIpv6Src(IPAddress address, int prefix = 128) => Prefix(OxmField.CtIpv6Src, address, prefix);
+    public Match CtIpv6Src(IPAddress address, int prefix = 128) => WithPrefix(OxmField.CtIpv6Src, address, prefix);
 
     /// <summary>IPv6 destination of the connection's first packet; needs IPv6 and a valid state.</summary>
-    public Match CtIpv6Dst(IPAddress address, int prefix = 128) => Prefix(OxmField.CtIpv6Dst, address, prefix);
+    public Match CtIpv6Dst(IPAddress address, int prefix = 128) => WithPrefix(OxmField.CtIpv6Dst, address, prefix);
 
     /// <summary>IP protocol of the connection's first packet; needs an IP Ethernet type and a valid state.</summary>
     public Match CtNwProto(byte protocol) => With(OxmField.CtNwProto, protocol);

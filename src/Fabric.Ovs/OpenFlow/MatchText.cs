@@ -14,21 +14,21 @@ internal static class MatchText
         var start = s.Length;
         if (priority != DefaultPriority) s.Append(CultureInfo.InvariantCulture, $"priority={priority},");
         var shorthand = Shorthand(match, out var coversProtocol);
-        var typePending = shorthand is null && match.Find(OxmField.EthType) is not null;
-        var typeAt = OxmField.EthType.MatchOrder;
-        var typeDone = false;
+        var isEthTypePending = shorthand is null && match.Find(OxmField.EthType) is not null;
+        var ethTypeOrder = OxmField.EthType.MatchOrder;
+        var isShorthandWritten = false;
         foreach (var field in match.Fields)
         {
             var order = field.Field.MatchOrder;
-            if (!typeDone && order >= typeAt)
+            if (!isShorthandWritten && order >= ethTypeOrder)
             {
-                typeDone = true;
+                isShorthandWritten = true;
                 if (shorthand is not null) s.Append(shorthand).Append(',');
             }
 
-            if (typePending && order > OxmField.EthDst.MatchOrder)
+            if (isEthTypePending && order > OxmField.EthDst.MatchOrder)
             {
-                typePending = false;
+                isEthTypePending = false;
                 AppendEthType(s, match);
             }
 
@@ -40,7 +40,7 @@ internal static class MatchText
             s.Append(',');
         }
 
-        if (typePending) AppendEthType(s, match);
+        if (isEthTypePending) AppendEthType(s, match);
         if (match.Opaque.Length > 0) s.Append("oxm(0x").Append(match.Opaque).Append("),");
         if (s.Length > start) s.Length--;
     }
@@ -124,7 +124,7 @@ internal static class MatchText
         }
         else
         {
-            FieldText.AppendSpecial(s, field, match.ValueBits, match.MaskBits);
+            FieldText.AppendTypedValue(s, field, match.ValueBits, match.MaskBits);
         }
     }
 }

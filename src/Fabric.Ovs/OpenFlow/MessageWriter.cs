@@ -14,9 +14,9 @@ internal static class MessageWriter
     private const uint SetControllerIdSubtype = 20;
 
     /// <summary>A message without a body.</summary>
-    internal static void Empty(WireWriter w, MessageType type, uint xid) => End(w, Begin(w, type, xid));
+    internal static void HeaderOnly(WireWriter w, MessageType type, uint xid) => End(w, Begin(w, type, xid));
 
-    internal static void FeaturesRequest(WireWriter w, uint xid) => Empty(w, MessageType.FeaturesRequest, xid);
+    internal static void FeaturesRequest(WireWriter w, uint xid) => HeaderOnly(w, MessageType.FeaturesRequest, xid);
 
     /// <summary>Offers OpenFlow 1.5 alone, in a version bitmap.</summary>
     internal static void Hello(WireWriter w, uint xid)
@@ -210,9 +210,9 @@ internal static class MessageWriter
         var start = BeginNicira(w, CtFlushSubtype, xid);
         w.U8(flush.Protocol);
         w.Zero(7);
-        Tuple(w, 0, flush.Original);
-        Tuple(w, 1, flush.Reply);
-        if (flush.Zone is { } zone) Property16(w, 2, zone);
+        WriteCtTuple(w, 0, flush.Original);
+        WriteCtTuple(w, 1, flush.Reply);
+        if (flush.Zone is { } zone) WriteUInt16Property(w, 2, zone);
         End(w, start);
     }
 
@@ -288,20 +288,20 @@ internal static class MessageWriter
 
     private static void End(WireWriter w, int start) => w.SetU16(start + 2, w.Length - start);
 
-    private static void Tuple(WireWriter w, ushort type, CtTuple tuple)
+    private static void WriteCtTuple(WireWriter w, ushort type, CtTuple tuple)
     {
         var start = w.Length;
         w.U16(type);
         w.Zero(6);
-        if (tuple.Source is { } source) Address(w, 0, source);
-        if (tuple.Destination is { } destination) Address(w, 1, destination);
-        if (tuple.SourcePort != 0) Property16(w, 2, tuple.SourcePort);
-        if (tuple.DestinationPort != 0) Property16(w, 3, tuple.DestinationPort);
+        if (tuple.Source is { } source) WriteAddressProperty(w, 0, source);
+        if (tuple.Destination is { } destination) WriteAddressProperty(w, 1, destination);
+        if (tuple.SourcePort != 0) WriteUInt16Property(w, 2, tuple.SourcePort);
+        if (tuple.DestinationPort != 0) WriteUInt16Property(w, 3, tuple.DestinationPort);
         if (w.Length == start + 8) w.Truncate(start);
         else w.SetU16(start + 2, w.Length - start);
     }
 
-    private static void Address(WireWriter w, ushort type, IPAddress address)
+    private static void WriteAddressProperty(WireWriter w, ushort type, IPAddress address)
     {
         w.U16(type);
         w.U16(20);
@@ -310,7 +310,7 @@ internal static class MessageWriter
         w.Zero(4);
     }
 
-    private static void Property16(WireWriter w, ushort type, ushort value)
+    private static void WriteUInt16Property(WireWriter w, ushort type, ushort value)
     {
         w.U16(type);
         w.U16(6);

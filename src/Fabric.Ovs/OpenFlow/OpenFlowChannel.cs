@@ -318,7 +318,7 @@ internal sealed class OpenFlowChannel(
         {
             _echoSent = time.GetTimestamp();
             var echo = new WireWriter(WireConstants.HeaderLength);
-            MessageWriter.Empty(echo, MessageType.EchoRequest, ReserveXids(1));
+            MessageWriter.HeaderOnly(echo, MessageType.EchoRequest, ReserveXids(1));
             SendInBackground(echo);
         }
         else if (time.GetElapsedTime(_echoSent) >= options.EchoInterval / 2)

@@ -50,7 +50,7 @@ public sealed partial class OpenFlowConnection
         var message = new WireWriter(64 + 160 * count);
         for (var i = 0; i < mods.Count; i++) MessageWriter.FlowMod(message, mods[i], first + (uint)i);
         for (var i = 0; i < packets.Count; i++) MessageWriter.PacketOut(message, packets[i], first + (uint)(mods.Count + i));
-        MessageWriter.Empty(message, MessageType.BarrierRequest, first + (uint)count);
+        MessageWriter.HeaderOnly(message, MessageType.BarrierRequest, first + (uint)count);
 
         var request = new SimpleRequest(first, count + 1, "flow_mod", index => index < mods.Count ? mods[index] : null, IsBarrierReply);
         await _channel.SendAndWaitAsync([message], request, "flow_mod", cancellationToken).ConfigureAwait(false);
@@ -58,12 +58,12 @@ public sealed partial class OpenFlowConnection
 
     /// <summary>Waits until the switch has finished everything sent before.</summary>
     public Task BarrierAsync(CancellationToken cancellationToken = default) => _channel.RequestAsync(
-        "barrier", static (w, xid) => MessageWriter.Empty(w, MessageType.BarrierRequest, xid), IsBarrierReply,
+        "barrier", static (w, xid) => MessageWriter.HeaderOnly(w, MessageType.BarrierRequest, xid), IsBarrierReply,
         cancellationToken);
 
     /// <summary>Checks that the switch answers.</summary>
     public Task EchoAsync(CancellationToken cancellationToken = default) => _channel.RequestAsync(
-        "echo", (w, xid) => MessageWriter.Empty(w, MessageType.EchoRequest, xid),
+        "echo", (w, xid) => MessageWriter.HeaderOnly(w, MessageType.EchoRequest, xid),
         static (type, _) => type == MessageType.EchoReply, cancellationToken);
 
     /// <summary>The flows of the switch, in the order it lists them.</summary>
@@ -132,7 +132,7 @@ public sealed partial class OpenFlowConnection
         var xid = _channel.ReserveXids(2);
         var message = new WireWriter(256);
         write(message, xid);
-        MessageWriter.Empty(message, MessageType.BarrierRequest, xid + 1);
+        MessageWriter.HeaderOnly(message, MessageType.BarrierRequest, xid + 1);
         var request = new SimpleRequest(xid, 2, operation, null, IsBarrierReply);
         return _channel.SendAndWaitAsync([message], request, operation, cancellationToken);
     }

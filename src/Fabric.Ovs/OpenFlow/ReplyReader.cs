@@ -49,13 +49,13 @@ internal static class ReplyReader
     internal static bool HasForeignChanges(ReadOnlySpan<byte> body, Func<byte, ulong, bool> isUnwatched)
     {
         const ushort abbreviated = 4;
-        const int cookieAt = 16, fullLength = 24;
+        const int cookieOffset = 16, fullLength = 24;
         while (body.Length > 0)
         {
             var r = new WireReader(body);
             var length = r.U16();
             if (length < 8 || length > body.Length) throw OpenFlowException.Malformed($"flow update of length {length}");
-            if (r.U16() != abbreviated && (length < fullLength || !isUnwatched(r.U8(), new WireReader(body[cookieAt..]).U64()))) return true;
+            if (r.U16() != abbreviated && (length < fullLength || !isUnwatched(r.U8(), new WireReader(body[cookieOffset..]).U64()))) return true;
             body = body[length..];
         }
 

@@ -44,7 +44,7 @@ internal sealed class MonitoredColumns
             if (conditional)
                 writer.WriteStartArray();
             writer.WriteStartObject();
-            OvsdbJson.WriteTexts(writer, "columns", columns!.Value);
+            OvsdbJson.WriteStrings(writer, "columns", columns!.Value);
             writer.WriteEndObject();
             if (conditional)
                 writer.WriteEndArray();

@@ -82,7 +82,7 @@ internal static class OvsdbJson
         writer.WriteEndArray();
     }
 
-    internal static void WriteTexts(Utf8JsonWriter writer, string property, ImmutableArray<string> texts)
+    internal static void WriteStrings(Utf8JsonWriter writer, string property, ImmutableArray<string> texts)
     {
         writer.WriteStartArray(property);
         foreach (var text in texts)
@@ -105,7 +105,7 @@ internal static class OvsdbJson
             case OvsdbOperation.Select select:
                 WriteHead(writer, "select", select.Table, select.Where);
                 if (select.Columns is { } columns)
-                    WriteTexts(writer, "columns", columns);
+                    WriteStrings(writer, "columns", columns);
                 break;
             case OvsdbOperation.Update update:
                 WriteHead(writer, "update", update.Table, update.Where);
@@ -251,7 +251,7 @@ internal static class OvsdbJson
         WriteHead(writer, "wait", wait.Table, wait.Where);
         if (wait.Timeout is { } timeout)
             writer.WriteNumber("timeout", (long)timeout.TotalMilliseconds);
-        WriteTexts(writer, "columns", wait.Columns);
+        WriteStrings(writer, "columns", wait.Columns);
         writer.WriteString("until", wait.UntilEqual ? "==" : "!=");
         writer.WriteStartArray("rows");
         foreach (var row in wait.Rows)
@@ -264,7 +264,7 @@ internal static class OvsdbJson
         switch (json.ValueKind)
         {
             case JsonValueKind.String:
-                return ReadText(json);
+                return ReadStringAtom(json);
             case JsonValueKind.True or JsonValueKind.False:
                 return OvsdbAtom.Boolean(json.GetBoolean());
             case JsonValueKind.Number when json.TryGetInt64(out var integer) && IsPlainInteger(json):
@@ -282,7 +282,7 @@ internal static class OvsdbJson
         }
     }
 
-    private static OvsdbAtom ReadText(JsonElement json)
+    private static OvsdbAtom ReadStringAtom(JsonElement json)
     {
         try
         {

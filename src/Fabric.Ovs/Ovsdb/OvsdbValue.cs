@@ -107,7 +107,7 @@ public sealed class OvsdbValue : IEquatable<OvsdbValue>
     /// This value after a <c>modify</c> of ovsdb-server(7), section 4.1.14 (update2): elements are toggled; a pair is
     /// removed when it is equal, else set.
     /// </summary>
-    internal OvsdbValue Toggle(OvsdbValue difference)
+    internal OvsdbValue ApplyDiff(OvsdbValue difference)
     {
         if (!IsMap && !difference.IsMap)
             return Set(Keys.Except(difference.Keys).Concat(difference.Keys.Except(Keys)));

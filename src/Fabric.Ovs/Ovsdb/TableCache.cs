@@ -79,7 +79,7 @@ internal static class TableCache
     private static OvsdbSnapshot Apply(
         OvsdbSnapshot before,
         JsonElement updates,
-        Func<string, OvsdbRow?, JsonElement, OvsdbRow?> next)
+        Func<string, OvsdbRow?, JsonElement, OvsdbRow?> updateRow)
     {
         if (updates.ValueKind is not JsonValueKind.Object)
             throw OvsdbJson.Malformed(updates, "table update");
@@ -90,7 +90,7 @@ internal static class TableCache
             foreach (var update in table.Value.EnumerateObject())
             {
                 var uuid = ReadUuid(update.Name);
-                if (next(table.Name, rows.GetValueOrDefault(uuid), update.Value) is { } row)
+                if (updateRow(table.Name, rows.GetValueOrDefault(uuid), update.Value) is { } row)
                     rows[uuid] = row;
                 else
                     rows.Remove(uuid);
@@ -110,7 +110,7 @@ internal static class TableCache
         {
             var type = columns.TypeOf(table, column);
             var change = type.Normalize(value);
-            row = row.With(column, type.Max == 1 ? change : row[column].Toggle(change));
+            row = row.With(column, type.Max == 1 ? change : row[column].ApplyDiff(change));
         }
 
         return row;

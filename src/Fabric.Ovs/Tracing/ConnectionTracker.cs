@@ -61,7 +61,7 @@ internal sealed class ConnectionTracker(ImmutableArray<ConnectionState> states)
     /// <summary>A packet's ports, or for a reply those of the request. ICMP uses type and code instead.</summary>
     private static (UInt128 Source, UInt128 Target) PortsOf(Packet packet, bool reply)
     {
-        if (AddressTranslation.Ports(packet) is { } ports)
+        if (AddressTranslation.PortFieldsOf(packet) is { } ports)
             return reply ? (packet[ports.Target], packet[ports.Source]) : (packet[ports.Source], packet[ports.Target]);
         return (uint)packet[OxmField.NwProto] switch
         {

@@ -122,11 +122,12 @@ public static class ConntrackDump
         var isOpen = state is not ("CLOSING" or "LAST_ACK" or "FIN_WAIT_2" or "TIME_WAIT" or "CLOSED");
         var reply = Extract(line, "reply=(", ")");
         return new TrackedEntry(new TrackedConnection(zone, protocol, source, target, port, isOpen),
-            (ushort)(Number(orig, "sport=") | Number(orig, ",id=")), IPAddress.TryParse(Extract(reply, "src=", ","), out var responder) ? responder : target,
-            (ushort)Number(reply, "sport="), Number(line, ",mark="), state.ToString())
+            (ushort)(ParseNumber(orig, "sport=") | ParseNumber(orig, ",id=")),
+            IPAddress.TryParse(Extract(reply, "src=", ","), out var responder) ? responder : target,
+            (ushort)ParseNumber(reply, "sport="), ParseNumber(line, ",mark="), state.ToString())
         {
             Handshake = ParseHandshake(details),
-            TimeoutSeconds = Number(line, ",timeout="),
+            TimeoutSeconds = ParseNumber(line, ",timeout="),
         };
     }
 
@@ -150,7 +151,7 @@ public static class ConntrackDump
     }
 
     /// <summary>Parses the number after a name; 0 if the name is missing.</summary>
-    private static uint Number(ReadOnlySpan<char> text, string name) =>
+    private static uint ParseNumber(ReadOnlySpan<char> text, string name) =>
         uint.TryParse(Extract(text, name, ","), NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : 0;
 
     /// <summary>The text from after the name up to the next delimiter or the end; empty if the name is missing.</summary>

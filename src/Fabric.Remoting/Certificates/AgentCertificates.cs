@@ -24,7 +24,7 @@ public sealed class AgentCertificates
     private readonly ISharedRecord _record;
     private readonly string _node;
     private readonly IPAddress _address;
-    private readonly CertificateTimes _times;
+    private readonly CertificateTimings _times;
     private readonly TimeProvider _time;
     private readonly Action<string> _report;
     private readonly FailureStreak _failures = new();
@@ -36,7 +36,7 @@ public sealed class AgentCertificates
     private volatile string? _readFault;
 
     private AgentCertificates(
-        ISharedRecord record, string node, IPAddress address, CertificateTimes times, TimeProvider time, Action<string> report) =>
+        ISharedRecord record, string node, IPAddress address, CertificateTimings times, TimeProvider time, Action<string> report) =>
         (_record, _node, _address, _times, _time, _report) = (record, node, address, times, time, report);
 
     /// <summary>When the current certificate expires.</summary>
@@ -61,7 +61,7 @@ public sealed class AgentCertificates
     /// <param name="report">Called once for each ongoing problem.</param>
     /// <exception cref="JournalException">The record can't be read.</exception>
     /// <exception cref="FormatException">The record does not contain a valid CA.</exception>
-    public static async Task<AgentCertificates> OpenAsync(ISharedRecord record, string node, IPAddress address, CertificateTimes times,
+    public static async Task<AgentCertificates> OpenAsync(ISharedRecord record, string node, IPAddress address, CertificateTimings times,
         TimeProvider time, Action<string> report, CancellationToken cancellationToken)
     {
         var certificates = new AgentCertificates(record, node, address, times, time, report);
@@ -117,7 +117,7 @@ public sealed class AgentCertificates
             _handshakeFailed.Raise();
     }
 
-    /// <summary>Reloads and maintains the CA, and renews the certificate if due. Runs every <see cref="CertificateTimes.RefreshInterval"/>.</summary>
+    /// <summary>Reloads and maintains the CA, and renews the certificate if due. Runs every <see cref="CertificateTimings.RefreshInterval"/>.</summary>
     internal async Task RefreshAsync(CancellationToken cancellationToken)
     {
         try

@@ -46,19 +46,19 @@ internal sealed class ClusterAuthority
     public byte[] Encode() => JsonSerializer.SerializeToUtf8Bytes(_record, AuthorityJson.Default.AuthorityRecord);
 
     /// <summary>Starts a rotation by adding a new CA, unless one is already waiting to sign.</summary>
-    public ClusterAuthority Rotate(DateTimeOffset now, CertificateTimes times) => _record.Keys[^1].SignsFrom > now
+    public ClusterAuthority Rotate(DateTimeOffset now, CertificateTimings times) => _record.Keys[^1].SignsFrom > now
         ? this
         : new ClusterAuthority(new AuthorityRecord([.. _record.Keys, NewKey(now, now + times.SigningDelay)]));
 
     /// <summary>Removes CAs whose issued certificates have all expired, and starts a rotation if the newest CA is close to expiry.</summary>
     /// <returns>The same instance if nothing changed.</returns>
-    public ClusterAuthority Maintain(DateTimeOffset now, CertificateTimes times)
+    public ClusterAuthority Maintain(DateTimeOffset now, CertificateTimings times)
     {
-        var keep = _record.Keys.Length - 1;
+        var firstKept = _record.Keys.Length - 1;
         // An agent with a stale record may still have issued a certificate from the old CA after its successor started signing.
-        while (keep > 0 && _record.Keys[keep].SignsFrom + times.SigningDelay + times.Lifetime + times.MaxClockSkew > now)
-            keep--;
-        var pruned = keep == 0 ? this : new ClusterAuthority(new AuthorityRecord(_record.Keys[keep..]));
+        while (firstKept > 0 && _record.Keys[firstKept].SignsFrom + times.SigningDelay + times.Lifetime + times.MaxClockSkew > now)
+            firstKept--;
+        var pruned = firstKept == 0 ? this : new ClusterAuthority(new AuthorityRecord(_record.Keys[firstKept..]));
         return pruned.Trusted[^1].NotAfter.ToUniversalTime() - now < Validity / 10 ? pruned.Rotate(now, times) : pruned;
     }
 
@@ -67,14 +67,14 @@ internal sealed class ClusterAuthority
         certificate.IssuerName.RawData.AsSpan().SequenceEqual(Trusted[SignerIndex(now)].SubjectName.RawData);
 
     /// <summary>Issues a certificate for client and server authentication. Its private key exists only in memory.</summary>
-    public X509Certificate2 Issue(string node, IPAddress address, DateTimeOffset now, CertificateTimes times)
+    public X509Certificate2 Issue(string node, IPAddress address, DateTimeOffset now, CertificateTimings times)
     {
         var signer = SignerIndex(now);
         using var authorityKey = ECDsa.Create();
         authorityKey.ImportPkcs8PrivateKey(_record.Keys[signer].Key, out _);
         using var issuer = Trusted[signer].CopyWithPrivateKey(authorityKey);
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        var request = new CertificateRequest(Name(node), key, HashAlgorithmName.SHA256);
+        var request = new CertificateRequest(SubjectName(node), key, HashAlgorithmName.SHA256);
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(false, false, 0, true));
         request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.DigitalSignature, true));
         request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension([ServerAuthentication, ClientAuthentication], false));
@@ -91,7 +91,7 @@ internal sealed class ClusterAuthority
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         // Issuers are looked up by name, so a random suffix makes each CA's name unique.
-        var name = Name($"Fabric authority {Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(8))}");
+        var name = SubjectName($"Fabric authority {Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(8))}");
         var request = new CertificateRequest(name, key, HashAlgorithmName.SHA256);
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(true, true, 0, true));
         request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign, true));
@@ -100,7 +100,7 @@ internal sealed class ClusterAuthority
         return new AuthorityKey(certificate.RawData, key.ExportPkcs8PrivateKey(), signsFrom);
     }
 
-    private static X500DistinguishedName Name(string common)
+    private static X500DistinguishedName SubjectName(string common)
     {
         var builder = new X500DistinguishedNameBuilder();
         builder.AddCommonName(common);

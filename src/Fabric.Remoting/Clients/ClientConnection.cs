@@ -11,14 +11,14 @@ internal sealed class ClientConnection(ActorSystem system, string node, ClientOb
 
     private static readonly TimeSpan ReplyTimeout = TimeSpan.FromSeconds(4);
 
-    public async Task RunAsync(ContactSelector members, CancellationToken cancellationToken)
+    public async Task RunAsync(ContactSelector contacts, CancellationToken cancellationToken)
     {
         try
         {
             while (!cancellationToken.IsCancellationRequested)
             {
-                if (members.Current is { } contact && !await StayConnectedAsync(contact, cancellationToken))
-                    members.RecordUnreachable(contact);
+                if (contacts.Current is { } contact && !await StayConnectedAsync(contact, cancellationToken))
+                    contacts.RecordUnreachable(contact);
                 await NoThrow.Delay(PingInterval, time, cancellationToken);
             }
         }

@@ -29,7 +29,7 @@ public sealed record AgentClusterOptions(string Node, IPEndPoint EndPoint)
     public TransportLimits Limits { get; init; } = new();
 
     /// <summary>Logs why connections end; null disables this.</summary>
-    public AssociationLog? Associations { get; init; }
+    public AssociationLog? ConnectionLog { get; init; }
 
     public ClusterSystemOptions System { get; init; } = new();
 }

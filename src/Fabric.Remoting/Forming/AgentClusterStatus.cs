@@ -43,7 +43,7 @@ public sealed record AgentClusterStatus(ActorSystem? System, int? Slot, long Epo
             Slots = snapshot.Slots,
             Members = [.. up.Select(s => Address.Parse(s.Record.Address))],
             ControlNodes = [.. up.Where(s => slots.IsControl(s.Number)).Select(s => s.Record.Node)],
-            NonMembers = [.. running.Where(s => !s.Record.IsRenewedRarely).Select(s => s.Record.Node).Except(members.Select(m => m.Node))],
+            NonMembers = [.. running.Where(s => !s.Record.HasLongLease).Select(s => s.Record.Node).Except(members.Select(m => m.Node))],
             Partitioned =
             [
                 .. running.Where(s => s.Record.Partition is { Nodes.IsDefaultOrEmpty: false }).Select(s => new AgentObservation(

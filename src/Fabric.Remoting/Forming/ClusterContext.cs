@@ -69,7 +69,7 @@ internal sealed class ClusterContext(
     /// <exception cref="InvalidOperationException">The system does not start.</exception>
     public async Task<ClusterSystem> StartSystemAsync(int? slot, CancellationToken cancellationToken)
     {
-        var setup = new TlsTransportSetup(_endPoint, certificates, options.Limits, Counters, Dial) { Log = options.Associations };
+        var setup = new TlsTransportSetup(_endPoint, certificates, options.Limits, Counters, Dial) { Log = options.ConnectionLog };
         var roles = MemberRoles.Of(options.Node, slot, slot is { } number && Slots.IsControl(number), options.Format);
         var observations = Observations;
         var withActors = options.System with

@@ -16,19 +16,20 @@ internal static class ClusterFormation
     public static Step Decide(ClusterSnapshot snapshot, string node, long epoch, bool joinsFirstSlot = false)
     {
         // A slot record with a new epoch may arrive before that epoch's founding record.
-        var newest = Math.Max(snapshot.Founding.Epoch, snapshot.Slots.Max(s => s.Record?.Epoch) ?? 0);
+        var newestEpoch = Math.Max(snapshot.Founding.Epoch, snapshot.Slots.Max(s => s.Record?.Epoch) ?? 0);
         if (epoch > 0)
-            return epoch < newest ? new Step.Leave(newest) : new Step.NoChange();
+            return epoch < newestEpoch ? new Step.Leave(newestEpoch) : new Step.NoChange();
         var members = snapshot.Slots
-            .Where(s => s is { IsAlive: true, Record: { Address: not null, IsRenewedRarely: false } r } && r.Epoch == newest && newest > 0 && r.Node != node)
+            .Where(s =>
+                s is { IsAlive: true, Record: { Address: not null, HasLongLease: false } r } && r.Epoch == newestEpoch && newestEpoch > 0 && r.Node != node)
             .Select(s => s.Record!.Address!)
             .Take(joinsFirstSlot ? 1 : MaxSeedNodes)
             .ToImmutableArray();
         if (members.Length > 0)
-            return new Step.Join(newest, members);
+            return new Step.Join(newestEpoch, members);
         // If this node is the founder but is not up, it has restarted and may found a cluster at once. Another founder may just be paused, so wait until its
         // lease expires.
-        return !snapshot.IsFoundingFresh || snapshot.Founding.Node == node ? new Step.FoundCluster(newest + 1) : new Step.NoChange();
+        return !snapshot.IsFoundingLeaseLive || snapshot.Founding.Node == node ? new Step.FoundCluster(newestEpoch + 1) : new Step.NoChange();
     }
 
     /// <summary>Detects a split brain: whether the live member with the lowest slot in this epoch is missing from this agent's gossip.</summary>

@@ -51,7 +51,7 @@ internal sealed class ClusterJoiner(ClusterContext context, AkkaCluster cluster,
             default:
                 break;
         }
-        if (Epoch > 0 || _join is null || ReachesMember() || context.Time.GetElapsedTime(_joinedAt) <= JoinTimeout)
+        if (Epoch > 0 || _join is null || HasReachableMember() || context.Time.GetElapsedTime(_joinedAt) <= JoinTimeout)
             return null;
         context.Observations.Suspects.Add(
             snapshot.Slots.Where(s => s.Record?.Address is { } seed && _join.SeedNodes.Contains(seed)).Select(s => s.Record!.Node));
@@ -77,7 +77,7 @@ internal sealed class ClusterJoiner(ClusterContext context, AkkaCluster cluster,
         return snapshot.Slots.Select(s => s.Record is { Address: { } address } r && members.Contains((address, r.Uid)) ? r.Epoch : 0).DefaultIfEmpty().Max();
     }
 
-    private bool ReachesMember()
+    private bool HasReachableMember()
     {
         var state = cluster.State;
         return state.Members.Except(state.Unreachable).Any(m => m.Status is MemberStatus.Up && m.UniqueAddress != cluster.SelfUniqueAddress);

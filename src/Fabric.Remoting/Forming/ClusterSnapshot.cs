@@ -6,9 +6,9 @@ namespace Fabric.Remoting;
 
 /// <summary>A snapshot of the leases from which the Akka cluster forms: one names its founder, and each member holds one as its slot.</summary>
 /// <param name="FoundingVersion">The version of the founding record's lease; 0 if there is none.</param>
-/// <param name="IsFoundingFresh">Whether that lease is still live, in which case the founder may be about to report that it is up.</param>
+/// <param name="IsFoundingLeaseLive">Whether that lease is still live, in which case the founder may be about to report that it is up.</param>
 /// <param name="Slots">The member slots, ordered by number.</param>
-internal sealed record ClusterSnapshot(FoundingRecord Founding, long FoundingVersion, bool IsFoundingFresh, ImmutableArray<ObservedSlot> Slots)
+internal sealed record ClusterSnapshot(FoundingRecord Founding, long FoundingVersion, bool IsFoundingLeaseLive, ImmutableArray<ObservedSlot> Slots)
 {
     public static ClusterSnapshot Of(ImmutableArray<ObservedLease> leases)
     {
@@ -23,7 +23,7 @@ internal sealed record ClusterSnapshot(FoundingRecord Founding, long FoundingVer
                 {
                     Founding = RemotingJson.TryDecode(lease.Value, RemotingJson.Default.FoundingRecord) ?? snapshot.Founding,
                     FoundingVersion = lease.Version,
-                    IsFoundingFresh = isAlive,
+                    IsFoundingLeaseLive = isAlive,
                 };
             }
             else if (SlotRecord.ParseSlotNumber(lease.Name) is { } number)

@@ -58,7 +58,7 @@ internal sealed class MemberIncarnation(ClusterContext context, ClusterSystem sy
         {
             Epoch = joiner.Epoch,
             Partition = joiner.Partition,
-            IsRenewedRarely = isStored && context.Slots.MayUseLongLease(snapshot, slot.Number, joiner.Epoch),
+            HasLongLease = isStored && context.Slots.MayUseLongLease(snapshot, slot.Number, joiner.Epoch),
         };
         return null;
     }

@@ -17,12 +17,12 @@ internal sealed class MemberMode(ClusterContext context)
         var watching = _watcher.RunAsync(stopping.Token);
         try
         {
-            while (await TakeSlotAsync(cancellationToken) is { } slot)
+            while (await AcquireSlotAsync(cancellationToken) is { } slot)
             {
                 // The next incarnation keeps the slot, so it answers other agents even while the store is unavailable.
-                IncarnationEnd? last = null;
-                while (last is not { NeedsOtherSlot: true })
-                    last = await RunIncarnationAsync(slot, last is { JoinsFirstSlot: true }, cancellationToken);
+                IncarnationEnd? lastEnd = null;
+                while (lastEnd is not { NeedsOtherSlot: true })
+                    lastEnd = await RunIncarnationAsync(slot, lastEnd is { JoinsFirstSlot: true }, cancellationToken);
             }
         }
         finally
@@ -34,7 +34,7 @@ internal sealed class MemberMode(ClusterContext context)
     }
 
     /// <returns>Null if all slots are taken.</returns>
-    private async Task<MemberSlotLease?> TakeSlotAsync(CancellationToken cancellationToken)
+    private async Task<MemberSlotLease?> AcquireSlotAsync(CancellationToken cancellationToken)
     {
         var backoff = new Backoff(context.Options.LeaseDuration / 3);
         while (true)

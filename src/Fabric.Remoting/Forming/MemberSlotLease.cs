@@ -39,10 +39,10 @@ internal sealed class MemberSlotLease(IClusterStore store, int number, long vers
     public async Task<bool> WriteAsync(CancellationToken cancellationToken)
     {
         var record = Record;
-        _lease.Duration = record.IsRenewedRarely ? duration * LongLeaseFactor : duration;
+        _lease.Duration = record.HasLongLease ? duration * LongLeaseFactor : duration;
         var value = JsonSerializer.SerializeToUtf8Bytes(record, RemotingJson.Default.SlotRecord);
         var outcome = await _lease.PutAsync(value, cancellationToken);
-        if (outcome is LeaseAcquireResult.LeaseLost taken && IsLostByStore(taken.Current))
+        if (outcome is LeaseAcquireResult.LeaseLost taken && MayReclaim(taken.Current))
         {
             _lease.SetExpectedVersion(taken.Current?.Version ?? 0);
             outcome = await _lease.PutAsync(value, cancellationToken);
@@ -56,7 +56,7 @@ internal sealed class MemberSlotLease(IClusterStore store, int number, long vers
 
     /// <summary>Whether this agent may take the lease back: it was deleted, or restored from a backup that names an earlier agent of this node.</summary>
     /// <remarks>A leaving agent, whose record has no address, never does, because its successor may hold the lease.</remarks>
-    private bool IsLostByStore(Lease? current) =>
+    private bool MayReclaim(Lease? current) =>
         Record.Address is not null && (current is null || RemotingJson.TryDecode(current.Value, RemotingJson.Default.SlotRecord)?.Node == Record.Node);
 
     private static TimeSpan Remaining(TimeSpan interval, TimeSpan elapsed) => elapsed < interval ? interval - elapsed : TimeSpan.Zero;

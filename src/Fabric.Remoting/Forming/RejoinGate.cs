@@ -25,14 +25,14 @@ internal sealed class RejoinGate(ClusterContext context, ActorSystem system, int
     public Partition? Partition { get; private set; }
 
     /// <summary>The agents that must answer a probe first: those that this agent lost contact with, and that are members or have a lower slot.</summary>
-    private static ImmutableArray<SlotRecord> Blockers(ClusterSnapshot snapshot, int slot, SuspectNodes suspects) =>
+    private static ImmutableArray<SlotRecord> BlockingPeers(ClusterSnapshot snapshot, int slot, SuspectNodes suspects) =>
         [.. snapshot.Slots.Where(s => s is { IsAlive: true, Record: { } r } && suspects.Contains(r.Node) && (r.Epoch > 0 || s.Number < slot))
             .Select(s => s.Record!)];
 
     /// <summary>Returns whether the agent may join now, and starts the probes that are due. Call it again after each change.</summary>
     public bool MayJoin(ClusterSnapshot snapshot)
     {
-        var blockers = Blockers(snapshot, slot, context.Observations.Suspects);
+        var blockers = BlockingPeers(snapshot, slot, context.Observations.Suspects);
         foreach (var peer in blockers.Where(b => b.Address is not null && _probes.GetValueOrDefault(b.Node) is not { IsCompleted: false }))
         {
             if (_probes.ContainsKey(peer.Node))

@@ -17,7 +17,7 @@ internal sealed record SlotRecord(string Node, string Instance, string? Address 
     /// <summary>Whether the lease has the long duration, in which case it does not show that the agent is alive.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     [JsonPropertyName("isRenewedRarely")]
-    public bool IsRenewedRarely { get; init; }
+    public bool HasLongLease { get; init; }
 
     /// <summary>Why the agent does not join (<see cref="RejoinGate"/>), or null.</summary>
     public Partition? Partition { get; init; }

@@ -9,8 +9,8 @@ namespace Fabric.Remoting;
 /// <summary>Tracks Akka's membership events, and which members observe each member as unreachable.</summary>
 internal sealed class MembersActor : ReceiveActor
 {
-    private const string ReachabilityChanged = "Akka.Cluster.ClusterEvent+ReachabilityChanged, Akka.Cluster";
-    private const string Reachability = "Akka.Cluster.Reachability, Akka.Cluster";
+    private const string ReachabilityChangedType = "Akka.Cluster.ClusterEvent+ReachabilityChanged, Akka.Cluster";
+    private const string ReachabilityType = "Akka.Cluster.Reachability, Akka.Cluster";
 
     private readonly MemberObservations _observations;
     private readonly Dictionary<UniqueAddress, Member> _members = [];
@@ -22,7 +22,7 @@ internal sealed class MembersActor : ReceiveActor
         _observations = observations;
         Receive<ClusterEvent.IMemberEvent>(OnMemberEvent);
         // Akka.NET's public events say only that a member is unreachable. This internal event also names the observers.
-        Receive(Type.GetType(ReachabilityChanged, throwOnError: true)!, changed =>
+        Receive(Type.GetType(ReachabilityChangedType, throwOnError: true)!, changed =>
         {
             _reachability = ReachabilityOf(changed);
             Publish();
@@ -30,7 +30,7 @@ internal sealed class MembersActor : ReceiveActor
     }
 
     protected override void PreStart() => AkkaCluster.Get(Context.System).Subscribe(Self, ClusterEvent.SubscriptionInitialStateMode.InitialStateAsEvents,
-        typeof(ClusterEvent.IMemberEvent), Type.GetType(ReachabilityChanged)!);
+        typeof(ClusterEvent.IMemberEvent), Type.GetType(ReachabilityChangedType)!);
 
     protected override void PostStop()
     {
@@ -65,9 +65,9 @@ internal sealed class MembersActor : ReceiveActor
     }
 
     [UnsafeAccessor(UnsafeAccessorKind.Method, Name = "get_Reachability")]
-    [return: UnsafeAccessorType(Reachability)]
-    private static extern object ReachabilityOf([UnsafeAccessorType(ReachabilityChanged)] object changed);
+    [return: UnsafeAccessorType(ReachabilityType)]
+    private static extern object ReachabilityOf([UnsafeAccessorType(ReachabilityChangedType)] object changed);
 
     [UnsafeAccessor(UnsafeAccessorKind.Method, Name = "AllUnreachableFrom")]
-    private static extern ImmutableHashSet<UniqueAddress> UnreachableFrom([UnsafeAccessorType(Reachability)] object reachability, UniqueAddress observer);
+    private static extern ImmutableHashSet<UniqueAddress> UnreachableFrom([UnsafeAccessorType(ReachabilityType)] object reachability, UniqueAddress observer);
 }

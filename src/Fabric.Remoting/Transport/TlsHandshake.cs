@@ -20,7 +20,7 @@ internal static class TlsHandshake
                 EnabledSslProtocols = SslProtocols.Tls13,
                 // Session resumption would skip validating the certificate, which may have expired since.
                 AllowTlsResume = false,
-                CertificateChainPolicy = Policy(credentials, setup.Certificates.Now),
+                CertificateChainPolicy = CreateChainPolicy(credentials, setup.Certificates.Now),
                 RemoteCertificateValidationCallback = validate,
             }, token);
         }, cancellationToken);
@@ -37,7 +37,7 @@ internal static class TlsHandshake
                 ClientCertificateContext = credentials.Certificate,
                 EnabledSslProtocols = SslProtocols.Tls13,
                 AllowTlsResume = false,
-                CertificateChainPolicy = Policy(credentials, setup.Certificates.Now),
+                CertificateChainPolicy = CreateChainPolicy(credentials, setup.Certificates.Now),
                 RemoteCertificateValidationCallback = validate,
             }, token);
         }, cancellationToken);
@@ -70,7 +70,7 @@ internal static class TlsHandshake
         }
     }
 
-    private static X509ChainPolicy Policy(Credentials credentials, DateTimeOffset now)
+    private static X509ChainPolicy CreateChainPolicy(Credentials credentials, DateTimeOffset now)
     {
         var policy = new X509ChainPolicy
         {

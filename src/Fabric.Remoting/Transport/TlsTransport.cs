@@ -23,7 +23,7 @@ public sealed class TlsTransport : Transport
     private readonly TaskCompletionSource<IAssociationEventListener> _listener = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Socket? _listenSocket;
     private Address _self = Address.AllSystems;
-    private int _inbound;
+    private int _inboundCount;
 
     /// <summary>Called by Akka through reflection. The actor system must have a <see cref="TlsTransportSetup"/>.</summary>
     public TlsTransport(ActorSystem system, Config config)
@@ -135,7 +135,7 @@ public sealed class TlsTransport : Transport
         try
         {
             var stream = await TlsHandshake.AcceptAsync(new NetworkStream(socket, ownsSocket: true), _setup, _stop.Token);
-            if (Volatile.Read(ref _inbound) >= _setup.Limits.MaxConnections)
+            if (Volatile.Read(ref _inboundCount) >= _setup.Limits.MaxConnections)
             {
                 await stream.DisposeAsync();
                 throw new RefusedException(ConnectionRefusal.TooMany);
@@ -160,7 +160,7 @@ public sealed class TlsTransport : Transport
     {
         var association = new TlsAssociation(_self, remote, stream, _setup);
         if (isInbound)
-            Interlocked.Increment(ref _inbound);
+            Interlocked.Increment(ref _inboundCount);
         _setup.Counters.RecordOpened();
         _associations[association] = true;
         _ = RunAsync(association, isInbound);
@@ -181,7 +181,7 @@ public sealed class TlsTransport : Transport
         finally
         {
             if (isInbound)
-                Interlocked.Decrement(ref _inbound);
+                Interlocked.Decrement(ref _inboundCount);
             _setup.Counters.RecordClosed();
             _associations.TryRemove(association, out _);
         }

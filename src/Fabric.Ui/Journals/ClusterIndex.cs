@@ -15,7 +15,7 @@ internal sealed class ClusterIndex(JournalSource journals)
 
     private readonly SharedDecoder _decoder = new();
     private ImmutableArray<NodeIndex> _nodes = [];
-    private ImmutableArray<NodeJournal> _indexed = [];
+    private ImmutableArray<NodeJournal> _indexedJournals = [];
 
     public JournalSource Journals => journals;
 
@@ -28,13 +28,13 @@ internal sealed class ClusterIndex(JournalSource journals)
         await _lock.WaitAsync(cancellationToken);
         try
         {
-            if (_indexed == journals.Nodes)
+            if (_indexedJournals == journals.Nodes)
                 return _nodes;
             var current = journals.Nodes;
             var previous = _nodes.ToDictionary(n => n.Journal.Key);
             _nodes = [.. await Task.WhenAll(current.Select(j => previous.GetValueOrDefault(j.Key) is { } old && old.Journal == j ? Task.FromResult(old)
                 : ThrottleAsync(() => NodeIndex.ReadAsync(j, _decoder, previous.GetValueOrDefault(j.Key), cancellationToken), cancellationToken)))];
-            _indexed = current;
+            _indexedJournals = current;
             return _nodes;
         }
         finally

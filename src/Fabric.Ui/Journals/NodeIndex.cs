@@ -18,7 +18,7 @@ internal sealed class NodeIndex(NodeJournal journal, NodeTopology? topology)
     private readonly long[] _minOrderings = MinOrderings(topology?.Seconds ?? []);
 
     /// <summary>Caches the last result, because several views query the same moment.</summary>
-    private (long Ordering, NodeState? State) _last;
+    private (long Ordering, NodeState? State) _cachedState;
 
     public NodeJournal Journal => journal;
 
@@ -48,10 +48,10 @@ internal sealed class NodeIndex(NodeJournal journal, NodeTopology? topology)
     /// <summary>Fills the caches for the whole journal, from its end backwards.</summary>
     public async Task WarmUpAsync(CancellationToken cancellationToken)
     {
-        var horizon = journal.History.Extent;
+        var extent = journal.History.Extent;
         try
         {
-            for (var ordering = horizon.LastOrdering; topology is not null && ordering >= horizon.FirstOrdering; ordering -= WarmUpStep)
+            for (var ordering = extent.LastOrdering; topology is not null && ordering >= extent.FirstOrdering; ordering -= WarmUpStep)
                 await topology.StateAtAsync(ordering, cancellationToken);
         }
         catch (JournalException e)
@@ -83,18 +83,18 @@ internal sealed class NodeIndex(NodeJournal journal, NodeTopology? topology)
 
     private async Task<PastState?> ReadStateAsync(DateTimeOffset? at, CancellationToken cancellationToken)
     {
-        if (topology is null || await MomentAsync(at, cancellationToken) is not { } moment || moment.Ordering < journal.History.Extent.FirstOrdering)
+        if (topology is null || await FindMomentAsync(at, cancellationToken) is not { } moment || moment.Ordering < journal.History.Extent.FirstOrdering)
             return null;
-        if (_last.Ordering != moment.Ordering)
-            _last = (moment.Ordering, await topology.StateAtAsync(moment.Ordering, cancellationToken));
-        return _last.State is { Agent: not null } state ? new PastState(moment, state, null) : null;
+        if (_cachedState.Ordering != moment.Ordering)
+            _cachedState = (moment.Ordering, await topology.StateAtAsync(moment.Ordering, cancellationToken));
+        return _cachedState.State is { Agent: not null } state ? new PastState(moment, state, null) : null;
     }
 
-    private async Task<Moment?> MomentAsync(DateTimeOffset? at, CancellationToken cancellationToken)
+    private async Task<Moment?> FindMomentAsync(DateTimeOffset? at, CancellationToken cancellationToken)
     {
-        var horizon = journal.History.Extent;
+        var extent = journal.History.Extent;
         if (at is not { } time)
-            return new Moment(horizon.LastOrdering, horizon.LastTime!.Value, null);
+            return new Moment(extent.LastOrdering, extent.LastTime!.Value, null);
         if (time.Ticks % TimeSpan.TicksPerSecond == 0)
             return new Moment(OrderingAt(time.ToUnixTimeSeconds()), time, null);
         try
@@ -124,9 +124,9 @@ internal sealed class NodeIndex(NodeJournal journal, NodeTopology? topology)
     /// <summary>For each second, the lowest journal position of its events and all later ones.</summary>
     private static long[] MinOrderings(ImmutableArray<JournalSecond> seconds)
     {
-        var first = new long[seconds.Length];
+        var minimums = new long[seconds.Length];
         for (var (i, lowest) = (seconds.Length - 1, long.MaxValue); i >= 0; i--)
-            first[i] = lowest = Math.Min(lowest, seconds[i].FirstOrdering);
-        return first;
+            minimums[i] = lowest = Math.Min(lowest, seconds[i].FirstOrdering);
+        return minimums;
     }
 }

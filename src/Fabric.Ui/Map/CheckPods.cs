@@ -11,15 +11,15 @@ internal static class CheckPods
 
     public static bool AreShown(ViewState state) => state[Parameter] == Shown;
 
-    public static bool AreInvolvedIn(TrafficRecord record) =>
+    public static bool IsCheckTraffic(TrafficRecord record) =>
         CheckObjects.IsTestPod($"{record.Flow.Source}") || CheckObjects.IsTestPod($"{record.Flow.Target}");
 
     public static ClusterMap RemoveFrom(ClusterMap map) =>
-        !map.Pods.Any(pod => CheckObjects.IsTestPod(pod.Name)) && map.Connections?.Any(AreInvolvedIn) != true ? map : map with
+        !map.Pods.Any(pod => CheckObjects.IsTestPod(pod.Name)) && map.Connections?.Any(IsCheckTraffic) != true ? map : map with
         {
             Nodes = [.. map.Nodes.Select(node => node with { Pods = node.Pods.RemoveAll(pod => CheckObjects.IsTestPod(pod.Name)) })],
-            Connections = map.Connections?.RemoveAll(AreInvolvedIn),
+            Connections = map.Connections?.RemoveAll(IsCheckTraffic),
         };
 
-    private static bool AreInvolvedIn(MapConnection connection) => CheckObjects.IsTestPod(connection.Source) || CheckObjects.IsTestPod(connection.Target);
+    private static bool IsCheckTraffic(MapConnection connection) => CheckObjects.IsTestPod(connection.Source) || CheckObjects.IsTestPod(connection.Target);
 }

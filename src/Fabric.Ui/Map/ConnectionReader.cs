@@ -10,7 +10,7 @@ namespace Fabric.Ui.Map;
 internal sealed class ConnectionReader(TrafficSource traffic)
 {
     /// <summary>The connections of the last day.</summary>
-    public async Task<ImmutableArray<MapConnection>> LastDayAsync(CancellationToken cancellationToken)
+    public async Task<ImmutableArray<MapConnection>> ReadLastDayAsync(CancellationToken cancellationToken)
     {
         var day = await traffic.ReadRangeAsync(null, TimeSpan.FromDays(1), TrafficFilter.All, cancellationToken);
         return await Task.Run(() => Aggregate(day.Records), cancellationToken);
@@ -18,7 +18,7 @@ internal sealed class ConnectionReader(TrafficSource traffic)
 
     /// <param name="at">Null for the newest records.</param>
     /// <returns>Null if no node keeps flow records.</returns>
-    public async Task<ImmutableArray<MapConnection>?> HourBeforeAsync(DateTimeOffset? at, CancellationToken cancellationToken) =>
+    public async Task<ImmutableArray<MapConnection>?> ReadHourBeforeAsync(DateTimeOffset? at, CancellationToken cancellationToken) =>
         await traffic.ReadLastHourAsync(at, cancellationToken) is { RespondingNodes: > 0 } hour
             ? await Task.Run(() => Aggregate(hour.Records), cancellationToken)
             : null;

@@ -8,7 +8,7 @@ namespace Fabric.Ui.Map;
 /// <param name="Target">A pod's name, or an address.</param>
 /// <param name="Denial">The verdict that denies the connection at the map's time; null if policies allow it.</param>
 public sealed record MapConnection(
-    string Source, string Target, ConnectionTuple Connection, NetworkName? Network, DateTimeOffset First, DateTimeOffset Last, PolicyVerdict? Denial)
+    string Source, string Target, ConnectionTuple Connection, NetworkName? Network, DateTimeOffset FirstSeen, DateTimeOffset LastSeen, PolicyVerdict? Denial)
 {
     /// <summary>The names that the source had resolved to the target.</summary>
     public IReadOnlyList<string> Domains { get; init; } = [];
@@ -19,5 +19,5 @@ public sealed record MapConnection(
     public bool IsDenied => Denial is not null;
 
     /// <summary>The protocol and port, for display.</summary>
-    public string Service => Connection.Service;
+    public string ProtocolAndPort => Connection.Service;
 }

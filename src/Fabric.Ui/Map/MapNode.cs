@@ -7,7 +7,7 @@ namespace Fabric.Ui.Map;
 /// <param name="State">The member state, as in <c>fabric members</c>; null if unknown.</param>
 /// <param name="HasJournal">Whether the node's journal is available and covers that moment.</param>
 /// <param name="MissingPeers">The nodes that had a pod CIDR but to which this node had no tunnel.</param>
-public sealed record MapNode(NodeName Node, string? State, bool HasJournal, ImmutableArray<MapPod> Pods, int Tunnels, ImmutableArray<NodeName> MissingPeers)
+public sealed record MapNode(NodeName Node, string? State, bool HasJournal, ImmutableArray<MapPod> Pods, int TunnelCount, ImmutableArray<NodeName> MissingPeers)
 {
     /// <summary>Whether the node's pods are still being read.</summary>
     public bool IsLoading { get; init; }
@@ -22,7 +22,7 @@ public sealed record MapNode(NodeName Node, string? State, bool HasJournal, Immu
     public string PathSummary => string.Join(", ", new[]
     {
         DirectPeers > 0 ? $"{DirectPeers} direct" : null,
-        Tunnels > DirectPeers ? MapGroup.FormatCount(Tunnels - DirectPeers, "tunnel") : null,
+        TunnelCount > DirectPeers ? MapGroup.FormatCount(TunnelCount - DirectPeers, "tunnel") : null,
     }.OfType<string>());
 
     /// <summary>A short description of the node's problem; null if it is healthy.</summary>

@@ -10,7 +10,7 @@ namespace Fabric.Ui.Map;
 internal sealed class MapReader(ClusterIndex cluster, ConnectionReader connectionReader)
 {
     /// <summary>How far back from the moment connections are shown.</summary>
-    public static readonly TimeSpan Hour = TimeSpan.FromHours(1);
+    public static readonly TimeSpan ConnectionWindow = TimeSpan.FromHours(1);
 
     /// <summary>A placeholder map is shown only if reading takes longer than this.</summary>
     private static readonly TimeSpan s_placeholderDelay = TimeSpan.FromMilliseconds(200);
@@ -29,7 +29,7 @@ internal sealed class MapReader(ClusterIndex cluster, ConnectionReader connectio
         var moment = at ?? nodes.Max(n => n.Node.Journal.History.Extent.LastTime!.Value);
         var map = new ClusterMap(moment, await Task.Run(() => BuildNodesAsync(nodes, cancellationToken), cancellationToken), null);
         onPartial(map);
-        var connections = await connectionReader.HourBeforeAsync(at, cancellationToken);
+        var connections = await connectionReader.ReadHourBeforeAsync(at, cancellationToken);
         await _lock.WaitAsync(cancellationToken);
         try
         {
@@ -64,10 +64,10 @@ internal sealed class MapReader(ClusterIndex cluster, ConnectionReader connectio
         ImmutableArray<(NodeIndex Node, PastState? State)> nodes, CancellationToken cancellationToken)
     {
         var states = nodes.Where(n => n.State is not null).ToDictionary(n => n.Node.Node, n => n.State!.State);
-        var members = await MembersAsync(nodes, cancellationToken);
+        var members = await ReadMemberStatesAsync(nodes, cancellationToken);
         // A node without a journal may be known only from other nodes' tunnels.
         var nodeNames = nodes.Select(n => n.Node.Node).Concat(states.Values.SelectMany(s => s.Tunnels.Keys)).Concat(members.Keys).Distinct().Order();
-        var withPods = states.Where(n => !n.Value.PodCidrs.IsEmpty).Select(n => n.Key).ToArray();
+        var nodesWithCidrs = states.Where(n => !n.Value.PodCidrs.IsEmpty).Select(n => n.Key).ToArray();
         return [.. nodeNames.Select(ToMapNode)];
 
         MapNode ToMapNode(NodeName node)
@@ -76,7 +76,7 @@ internal sealed class MapReader(ClusterIndex cluster, ConnectionReader connectio
             if (states.GetValueOrDefault(node) is not { } nodeState)
                 return new MapNode(node, state, false, [], 0, []) { Fault = nodes.FirstOrDefault(n => n.Node.Node == node).Node?.Fault };
             return new MapNode(node, state, true, [.. MapPod.Of(node, nodeState)], nodeState.Tunnels.Count,
-                nodeState.PodCidrs.IsEmpty ? [] : [.. withPods.Where(other => other != node && !nodeState.Tunnels.ContainsKey(other))])
+                nodeState.PodCidrs.IsEmpty ? [] : [.. nodesWithCidrs.Where(other => other != node && !nodeState.Tunnels.ContainsKey(other))])
             {
                 DirectPeers = nodeState.Tunnels.Values.Count(peer => peer.PodCidrs.Any(cidr => PeerPath.IsDirect(nodeState, peer.Peer, cidr))),
             };
@@ -84,7 +84,7 @@ internal sealed class MapReader(ClusterIndex cluster, ConnectionReader connectio
     }
 
     /// <summary>The member states according to the node with the newest event; empty if it has no membership data.</summary>
-    private static async Task<Dictionary<NodeName, string>> MembersAsync(
+    private static async Task<Dictionary<NodeName, string>> ReadMemberStatesAsync(
         ImmutableArray<(NodeIndex Node, PastState? State)> nodes, CancellationToken cancellationToken)
     {
         var newest = nodes.Where(n => n.State is not null).MaxBy(n => n.State!.State.Hlc);

@@ -3,10 +3,10 @@ namespace Fabric.Ui.Map;
 /// <summary>Shortens text for a box of a map. SVG neither wraps nor cuts text, and the server can't measure it.</summary>
 internal static class MapText
 {
-    /// <param name="size">The font's size.</param>
-    public static string Fit(string text, double width, double size = 12, bool isBold = false)
+    /// <param name="fontSize">The font's size.</param>
+    public static string Fit(string text, double width, double fontSize = 12, bool isBold = false)
     {
-        var available = width / size / (isBold ? 1.13 : 1);
+        var available = width / fontSize / (isBold ? 1.13 : 1);
         if (text.Sum(WidthOf) <= available)
             return text;
         var used = WidthOf('…');

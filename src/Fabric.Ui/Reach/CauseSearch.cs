@@ -22,7 +22,7 @@ internal sealed class CauseSearch(JournalSource journals, ClusterIndex cluster, 
     private readonly DateTimeOffset _hour = HourOf(at);
     private ImmutableArray<NodeJournal> _nodes;
 
-    /// <summary>The index of the first of the <see cref="ReachQuery.Spans"/> to search. Shorter ones did not contain the cause.</summary>
+    /// <summary>The index of the first of the <see cref="ReachQuery.LookBackSpans"/> to search. Shorter ones did not contain the cause.</summary>
     private int _firstSpan;
 
     public Task Completion { get; private set; } = Task.CompletedTask;
@@ -54,7 +54,7 @@ internal sealed class CauseSearch(JournalSource journals, ClusterIndex cluster, 
     }
 
     /// <summary>Whether Open vSwitch confirmed a verdict change; null if it was not checked.</summary>
-    public bool? IsConfirmed(WhyFlip flip) => _confirmed.TryGetValue((flip.Node, flip.Ordering), out var agrees) ? agrees : null;
+    public bool? IsConfirmed(WhyFlip change) => _confirmed.TryGetValue((change.Node, change.Ordering), out var agrees) ? agrees : null;
 
     /// <summary>Cancels the search, and keeps the results so far.</summary>
     public void Stop() => _cancellation.Cancel();
@@ -75,7 +75,7 @@ internal sealed class CauseSearch(JournalSource journals, ClusterIndex cluster, 
             var newest = nodes.Max(n => n.History.Extent.LastTime!.Value);
             var until = _hour + 2 * s_hour;
             var oldest = nodes.Max(n => n.History.Extent.FirstTime!.Value);
-            foreach (var (span, (_, label, length)) in ReachQuery.Spans.Index().Skip(_firstSpan)
+            foreach (var (span, (_, label, length)) in ReachQuery.LookBackSpans.Index().Skip(_firstSpan)
                 .Where(s => query.LookBack is null || s.Item.Name == query.LookBack))
             {
                 (CurrentSpan, Progress, _firstSpan) = (label, 0, span);
@@ -84,14 +84,14 @@ internal sealed class CauseSearch(JournalSource journals, ClusterIndex cluster, 
                 await using var set = await JournalSet.OpenAsync(nodes.Select(n => n.History.Path), cancellationToken);
                 var (from, to) = (since > oldest ? since : oldest, until < newest ? until : newest);
                 var end = until < newest ? new EventBound(null, until) : null;
-                var why = await Task.Run(() => WhyQuery.RunAsync(
+                var whyQuery = await Task.Run(() => WhyQuery.RunAsync(
                     set, packet, new EventBound(null, since), end, cancellationToken, time => ReportProgress(time, from, to)), cancellationToken);
-                Result = await why.GetResultAsync(cancellationToken);
+                Result = await whyQuery.GetResultAsync(cancellationToken);
                 Periods = VerdictPeriod.Of(Result, newest);
                 // Stop if the journals reach no further back, or the verdict is explained.
                 if (Result.Since > since || VerdictPeriod.Containing(Periods, at) is { IsReachable: true } or { StartedBy: not null })
                 {
-                    await ConfirmAsync(why, cancellationToken);
+                    await ConfirmAsync(whyQuery, cancellationToken);
                     break;
                 }
             }
@@ -108,15 +108,15 @@ internal sealed class CauseSearch(JournalSource journals, ClusterIndex cluster, 
     }
 
     /// <summary>Checks the result against Open vSwitch while it is already displayed. Confirmations are kept when the journals grow.</summary>
-    private async Task ConfirmAsync(WhyQuery why, CancellationToken cancellationToken)
+    private async Task ConfirmAsync(WhyQuery whyQuery, CancellationToken cancellationToken)
     {
         if (Result!.Flips.IsEmpty || IsConfirmed(Result.Flips[^1]) is not null)
             return;
         (CurrentSpan, IsConfirming) = (null, true);
         changed();
-        var confirmed = await Task.Run(() => why.ConfirmAsync(_ => { }, cancellationToken), cancellationToken);
-        foreach (var flip in confirmed.Flips.Where(f => f.Confirmed is not null))
-            _confirmed[(flip.Node, flip.Ordering)] = flip.Confirmed!.Value;
+        var confirmed = await Task.Run(() => whyQuery.ConfirmAsync(_ => { }, cancellationToken), cancellationToken);
+        foreach (var change in confirmed.Flips.Where(f => f.Confirmed is not null))
+            _confirmed[(change.Node, change.Ordering)] = change.Confirmed!.Value;
     }
 
     private void ReportProgress(DateTimeOffset time, DateTimeOffset from, DateTimeOffset to)

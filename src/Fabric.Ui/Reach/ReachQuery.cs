@@ -8,7 +8,7 @@ using Fabric.Ui.State;
 namespace Fabric.Ui.Reach;
 
 /// <summary>The reachability query in the URL: source, target, protocol, port and look-back period.</summary>
-/// <param name="LookBack">The name of one of the <see cref="Spans"/>; null to look back until the cause is found.</param>
+/// <param name="LookBack">The name of one of the <see cref="LookBackSpans"/>; null to look back until the cause is found.</param>
 internal sealed record ReachQuery(string From, string To, string? Protocol, ushort? Port, string? LookBack)
 {
     public const string FromParameter = "from";
@@ -20,14 +20,14 @@ internal sealed record ReachQuery(string From, string To, string? Protocol, usho
     public const string Ping = "icmp";
 
     /// <summary>The look-back periods. A null length means the whole journals.</summary>
-    public static readonly (string Name, string Label, TimeSpan? Length)[] Spans =
+    public static readonly (string Name, string Label, TimeSpan? Length)[] LookBackSpans =
     [
         ("1h", "an hour", TimeSpan.FromHours(1)), ("6h", "6 hours", TimeSpan.FromHours(6)), ("1d", "a day", TimeSpan.FromDays(1)),
         ("7d", "a week", TimeSpan.FromDays(7)), ("all", "everything", null),
     ];
 
     /// <summary>False if the source or target is a workload, a DNS name or similar, which can't be traced as one packet.</summary>
-    public bool IsSinglePacket => !NeedsDiagnosis(From) && !NeedsDiagnosis(To);
+    public bool IsSinglePacket => !IsUntraceable(From) && !IsUntraceable(To);
 
     /// <summary>The source in the URL, or else the selected pod.</summary>
     public static string? GetSource(ViewState state) => state[FromParameter] ?? (state.Selected is { Kind: Selection.Pod } pod ? pod.Name : null);
@@ -43,7 +43,7 @@ internal sealed record ReachQuery(string From, string To, string? Protocol, usho
     /// <exception cref="CommandException">The parameters don't describe a valid packet.</exception>
     public PacketQuery ToPacketQuery() => PacketDescription.Parse(From, To, Protocol, Protocol == Ping ? null : Port, names: ("From", "To"));
 
-    private static bool NeedsDiagnosis(string endpoint) =>
+    private static bool IsUntraceable(string endpoint) =>
         EndpointName.Parse(endpoint, "") is not { Kind: EndpointKind.Any or EndpointKind.Address, Port: null };
 
     private static ushort? PortOf(string? text) =>

@@ -19,19 +19,19 @@ internal static class RelevantNodes
         ImmutableArray<NodeJournal> found = [.. nodes.Zip(isRelevant).Where(n => n.Second).Select(n => n.First.Node.Journal)];
         if (found.IsEmpty)
             return [.. nodes.Take(1).Select(n => n.Node.Journal)];
-        var endpoints = await EndpointsAsync(found[0], at, query, cancellationToken);
+        var endpoints = await ServiceBackendsAsync(found[0], at, query, cancellationToken);
         return endpoints.Length == 0 ? found
             : [.. nodes.Where(n => found.Contains(n.Node.Journal) || n.State is { } s && endpoints.Any(s.State.IsRoutedLocally))
                 .Select(n => n.Node.Journal)];
     }
 
-    private static async Task<bool> IsHostOfAsync(NodeIndex node, PastState? state, PacketEndpoint end, CancellationToken cancellationToken) =>
-        state?.State.Ports.Values.Any(end.Matches) == true
-        || end.Address is { } address && state?.State.IsRoutedLocally(address) == true
+    private static async Task<bool> IsHostOfAsync(NodeIndex node, PastState? state, PacketEndpoint endpoint, CancellationToken cancellationToken) =>
+        state?.State.Ports.Values.Any(endpoint.Matches) == true
+        || endpoint.Address is { } address && state?.State.IsRoutedLocally(address) == true
         // The pod may have run on this node at an earlier or later time.
-        || end.Pod is { } pod && !(await new AttachmentFinder(node.Journal.History).FindAsync(pod, cancellationToken)).IsEmpty;
+        || endpoint.Pod is { } pod && !(await new AttachmentFinder(node.Journal.History).FindAsync(pod, cancellationToken)).IsEmpty;
 
-    private static async Task<IpAddress[]> EndpointsAsync(NodeJournal source, DateTimeOffset? at, PacketQuery query, CancellationToken cancellationToken)
+    private static async Task<IpAddress[]> ServiceBackendsAsync(NodeJournal source, DateTimeOffset? at, PacketQuery query, CancellationToken cancellationToken)
     {
         var moment = await source.History.FindMomentAsync(at is null ? null : new EventBound(null, at), cancellationToken);
         var services = await ServiceHistory.StateAtAsync(source.History, moment, cancellationToken);

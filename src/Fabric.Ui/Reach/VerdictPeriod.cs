@@ -16,10 +16,10 @@ public sealed record VerdictPeriod(DateTimeOffset From, DateTimeOffset To, bool 
     {
         var periods = ImmutableArray.CreateBuilder<VerdictPeriod>();
         var current = new VerdictPeriod(result.Since, result.Since, result.WasAnswered, result.Before, null);
-        foreach (var flip in result.Flips.Where(f => !f.WasBrief))
+        foreach (var change in result.Flips.Where(f => !f.WasTransient))
         {
-            periods.Add(current with { To = flip.Time });
-            current = new VerdictPeriod(flip.Time, flip.Time, flip.IsForBetter, flip.Verdict, flip);
+            periods.Add(current with { To = change.Time });
+            current = new VerdictPeriod(change.Time, change.Time, change.IsRecovery, change.Verdict, change);
         }
         // Use the final verdict's text, because the path may have changed during the last period.
         var last = result.Until ?? end;
@@ -28,6 +28,6 @@ public sealed record VerdictPeriod(DateTimeOffset From, DateTimeOffset To, bool 
     }
 
     /// <summary>The period that contains a moment.</summary>
-    public static VerdictPeriod Containing(ImmutableArray<VerdictPeriod> history, DateTimeOffset moment) =>
-        history.LastOrDefault(s => s.From <= moment) ?? history[0];
+    public static VerdictPeriod Containing(ImmutableArray<VerdictPeriod> periods, DateTimeOffset moment) =>
+        periods.LastOrDefault(s => s.From <= moment) ?? periods[0];
 }

@@ -19,7 +19,7 @@ internal sealed record ServiceList(NodeName? SourceNode, ImmutableArray<ServiceL
     {
         var traffic = records.Where(r => r.Flow.Service is not null).ToLookup(r => $"{r.Flow.Service}");
         var nodes = await cluster.StatesAtAsync(at, cancellationToken);
-        if (await NewestJournal.QueryAsync(nodes, at, answers => answers.ServicesAsync(cancellationToken), cancellationToken)
+        if (await NewestJournal.QueryAsync(nodes, at, results => results.ServicesAsync(cancellationToken), cancellationToken)
             is not { Scope: not ServiceScope.Off } services)
         {
             return new ServiceList(null,
@@ -38,10 +38,10 @@ internal sealed record ServiceList(NodeName? SourceNode, ImmutableArray<ServiceL
                 .OrderBy(service => service.Key, StringComparer.Ordinal).Select(service => new Row(service.Key,
                     [.. service.SelectMany(f => f.Addresses).Select(a => a.Address).Distinct()],
                     [.. service.Select(f => f.NodePort is { } nodePort ? $"{f.Port} (node port {nodePort})" : $"{f.Port}").Distinct()],
-                    [.. service.SelectMany(f => f.Endpoints).Select(e => EndOf(e.Address)).DistinctBy(end => $"{end}")], Sum(traffic[service.Key]))),
+                    [.. service.SelectMany(f => f.Endpoints).Select(e => EndpointOf(e.Address)).DistinctBy(end => $"{end}")], Sum(traffic[service.Key]))),
         ]);
 
-        TrafficEnd EndOf(IpAddress address) => pods[address].FirstOrDefault() is { } pod
+        TrafficEnd EndpointOf(IpAddress address) => pods[address].FirstOrDefault() is { } pod
             ? new TrafficEnd(address, TrafficEndKind.Pod) { Namespace = pod.Namespace, Pod = pod.Name } : new TrafficEnd(address, TrafficEndKind.External);
     }
 

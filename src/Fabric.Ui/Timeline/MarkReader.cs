@@ -73,7 +73,7 @@ internal static class MarkReader
 
     private static string TextOf(IEvent e) => e switch
     {
-        PoliciesChanged change => change.Because,
+        PoliciesChanged change => change.Reason,
         AgentEvent agent => agent.Description,
         ClusterEventObserved copy => copy.Description,
         _ => e.Describe(),

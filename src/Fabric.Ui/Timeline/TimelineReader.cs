@@ -13,7 +13,7 @@ internal sealed class TimelineReader(ClusterIndex cluster, DenialMarks denials)
     private readonly Dictionary<(NodeName, string), (long LastOrdering, ImmutableArray<Mark> Marks)> _marks = [];
     private TimelineData _data = new([], []);
     private ImmutableArray<NodeIndex> _loadedNodes = [];
-    private ImmutableArray<Mark> _denied = [];
+    private ImmutableArray<Mark> _denialMarks = [];
 
     /// <param name="Seconds">The seconds with events, oldest first.</param>
     /// <param name="Marks">Oldest first.</param>
@@ -31,19 +31,19 @@ internal sealed class TimelineReader(ClusterIndex cluster, DenialMarks denials)
     {
         var nodes = await cluster.GetIndexesAsync(cancellationToken);
         if (_loadedNodes != nodes)
-            onCounts?.Invoke(new TimelineData(CountPerSecond(nodes, _denied), _data.Marks));
+            onCounts?.Invoke(new TimelineData(CountPerSecond(nodes, _denialMarks), _data.Marks));
         await _lock.WaitAsync(cancellationToken);
         try
         {
             var denied = await denials.ReadAsync(cancellationToken);
-            if (_loadedNodes == nodes && _denied == denied)
+            if (_loadedNodes == nodes && _denialMarks == denied)
                 return _data;
             await Task.WhenAll(nodes.Except(_loadedNodes)
                 .Select(n => cluster.ThrottleAsync(() => FindMarksAsync(n.Journal, cancellationToken), cancellationToken)));
             var marks = nodes.SelectMany(n => _marks.GetValueOrDefault(n.Journal.Key, (LastOrdering: 0, Marks: [])).Marks
                 .Where(m => n.Journal.Covers(m.Time)));
             _data = new TimelineData(CountPerSecond(nodes, denied), [.. marks.Concat(denied).OrderBy(m => m.Time).ThenBy(m => m.Node)]);
-            (_loadedNodes, _denied) = (nodes, denied);
+            (_loadedNodes, _denialMarks) = (nodes, denied);
             return _data;
         }
         finally

@@ -56,13 +56,14 @@ public sealed record TrafficGraph(ImmutableArray<TrafficEdge> Edges, int Omitted
     [
         .. from record in records
            from hop in Hops(record.Flow, vertexOf, hasServices)
-           group (record.Counts, record.Outcomes.Failed, hop.Port) by (hop.From, hop.To, record.Flow.Verdict) into same
-           let counts = same.Aggregate(default(TrafficCounts), (sum, r) => sum.PlusConcurrent(r.Counts))
-           let failed = same.Sum(r => r.Failed)
-           orderby same.Key.Verdict descending, failed descending,
-               counts.TotalBytes descending, counts.Connections descending, same.Key.From.Name, same.Key.To.Name
-           select new TrafficEdge(same.Key.From, same.Key.To, same.Key.Verdict, counts, [.. same.Select(r => r.Port).Distinct().Order(StringComparer.Ordinal)],
-               FilterOf(same.Key.From, same.Key.To) with { Verdict = same.Key.Verdict })
+           group (record.Counts, record.Outcomes.Failed, hop.Port) by (hop.From, hop.To, record.Flow.Verdict) into edgeRecords
+           let counts = edgeRecords.Aggregate(default(TrafficCounts), (sum, r) => sum.PlusConcurrent(r.Counts))
+           let failed = edgeRecords.Sum(r => r.Failed)
+           orderby edgeRecords.Key.Verdict descending, failed descending,
+               counts.TotalBytes descending, counts.Connections descending, edgeRecords.Key.From.Name, edgeRecords.Key.To.Name
+           select new TrafficEdge(edgeRecords.Key.From, edgeRecords.Key.To, edgeRecords.Key.Verdict,
+               counts, [.. edgeRecords.Select(r => r.Port).Distinct().Order(StringComparer.Ordinal)],
+               FilterOf(edgeRecords.Key.From, edgeRecords.Key.To) with { Verdict = edgeRecords.Key.Verdict })
            { Failed = failed },
     ];
 
@@ -84,12 +85,12 @@ public sealed record TrafficGraph(ImmutableArray<TrafficEdge> Edges, int Omitted
         Service = from.Filter.Service ?? to.Filter.Service, Address = from.Filter.Address ?? to.Filter.Address, Domain = to.Filter.Domain,
     };
 
-    private static TrafficVertex WorkloadVertex(TrafficEnd end, bool namesExternal) => end switch
+    private static TrafficVertex WorkloadVertex(TrafficEnd end, bool showsExternalName) => end switch
     {
         { Workload: not null } => new(end.WorkloadName, "workload", new TrafficFilter { Pod = end.WorkloadName }),
         { Kind: TrafficEndKind.Pod } => new($"{end.Address}", "pod", AddressFilter(end.Address)),
-        { Domain: { } domain } when namesExternal => new(domain, "external", new TrafficFilter { Domain = domain }),
-        { Kind: TrafficEndKind.External } when namesExternal => new($"{end}", "external", AddressFilter(end.Address)),
+        { Domain: { } domain } when showsExternalName => new(domain, "external", new TrafficFilter { Domain = domain }),
+        { Kind: TrafficEndKind.External } when showsExternalName => new($"{end}", "external", AddressFilter(end.Address)),
         _ => NamespaceVertex(end),
     };
 

@@ -67,7 +67,7 @@ internal sealed class PendingDiagnosis(JournalSource journals, ReachQuery? query
 
     private EvidenceQuery RangeBefore(DateTimeOffset newest)
     {
-        var length = ReachQuery.Spans.FirstOrDefault(span => span.Name == query?.LookBack, ReachQuery.Spans[0]).Length;
+        var length = ReachQuery.LookBackSpans.FirstOrDefault(span => span.Name == query?.LookBack, ReachQuery.LookBackSpans[0]).Length;
         return new EvidenceQuery((at ?? newest) - length ?? DateTimeOffset.UnixEpoch, at);
     }
 }

@@ -91,8 +91,8 @@ public sealed class AddressFlows(ImmutableArray<IpAddress> sources, Func<IpAddre
 
     /// <summary>Matches a connection's packets in both directions. The rule's clause for the pod matches the network.</summary>
     private static Match MatchPair(Match state, IpAddress source, IpAddress target) => source.IsV6
-        ? state.Ipv6().CtIpv6Src(source.ToNet()).CtIpv6Dst(target.ToNet())
-        : state.Ip().CtNwSrc(source.ToNet()).CtNwDst(target.ToNet());
+        ? state.Ipv6().CtIpv6Src(source.ToIPAddress()).CtIpv6Dst(target.ToIPAddress())
+        : state.Ip().CtNwSrc(source.ToIPAddress()).CtNwDst(target.ToIPAddress());
 
     private static ImmutableArray<Flow> Merge(IEnumerable<FlowPart> parts) =>
     [

@@ -10,5 +10,5 @@ internal sealed class EgressCommands : IPortsView, IClusterObjects
     public IEnumerable<string> Resources => ["egressaddresses.fabric.cni.dev"];
 
     public TableColumn<PortEntry>? ColumnOf(PortsResult ports) => ports.Ports.All(port => port.Egress is null) ? null
-        : new("EGRESS", port => port.Egress is { } route ? $"{route.Name} ({string.Join(", ", route.Exits)})" : null);
+        : new("EGRESS", port => port.Egress is { } route ? $"{route.Name} ({string.Join(", ", route.EgressIps)})" : null);
 }

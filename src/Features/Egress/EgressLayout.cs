@@ -13,7 +13,9 @@ public sealed class EgressLayout : IFeatureTables
     /// <summary>Forwards packets with an egress IP to the node that holds it, or to the host.</summary>
     public const PipelineTable AddressTable = (PipelineTable)112;
 
-    /// <summary>The tunnel key of replies to pods whose egress IP is on another node. The pods' own packets have <see cref="EgressNumber.Key"/>.</summary>
+    /// <summary>
+    /// The tunnel key of replies to pods whose egress IP is on another node. The pods' own packets have <see cref="EgressNumber.TunnelKey"/>.
+    /// </summary>
     public static Vni ReplyKey => Vni.FirstReserved;
 
     /// <summary>reg0[10]: arrived through the tunnel with one of these keys. With a <see cref="Number"/> it is a peer's packet, without one a reply.</summary>

@@ -7,10 +7,10 @@ using Fabric.Messages;
 namespace Fabric.Egress;
 
 /// <summary>The egress IPs of this node's pods, projected from the node's <see cref="EgressChanged"/> events.</summary>
-/// <param name="Ways">The egress path (IPs and their nodes) of each EgressAddress.</param>
+/// <param name="Paths">The egress path (IPs and their nodes) of each EgressAddress.</param>
 /// <param name="Pods">By <see cref="PodEgress.Key"/>. While there are egress objects, a missing pod has not been evaluated yet.</param>
 public sealed record EgressState(
-    [property: JsonPropertyName("ways")] ImmutableSortedDictionary<EgressNumber, EgressPath> Ways,
+    [property: JsonPropertyName("ways")] ImmutableSortedDictionary<EgressNumber, EgressPath> Paths,
     ImmutableSortedDictionary<string, PodEgress> Pods) : IPeerPathSource, IEgressIpState
 {
     public static EgressState Empty { get; } = new(
@@ -30,23 +30,23 @@ public sealed record EgressState(
 
     /// <summary>Whether the cluster has no egress object, so that all pods use their node's address.</summary>
     [JsonIgnore]
-    public bool IsEmpty => Ways.IsEmpty;
+    public bool IsEmpty => Paths.IsEmpty;
 
     (string Name, JsonTypeInfo Type)? IStateSlice.SnapshotProperty => ("egress", EgressStateJson.Default.EgressState);
 
     bool IPeerPathSource.UsesTunnel => !IsEmpty;
 
     IpAddress? IEgressIpState.AddressOf(string pod, bool isV6) =>
-        Pods.GetValueOrDefault(pod)?.Number is { } number ? Ways.GetValueOrDefault(number)?.EgressIpOf(isV6)?.Address : null;
+        Pods.GetValueOrDefault(pod)?.Number is { } number ? Paths.GetValueOrDefault(number)?.EgressIpOf(isV6)?.Address : null;
 
     IEnumerable<(IpAddress Address, string Owner)> IEgressIpState.AssignedTo(NodeName node) =>
-        from path in Ways.Values from exit in path.Exits where exit.Node == node select (exit.Address, $"EgressAddress {path.Name}");
+        from path in Paths.Values from ip in path.EgressIps where ip.Node == node select (ip.Address, $"EgressAddress {path.Name}");
 
     IStateSlice IStateSlice.Apply(IEvent e) => e is EgressChanged change ? Apply(change) : this;
 
     public EgressState Apply(EgressChanged e) => new(
-        Ways.RemoveRange(e.RemovedWays).SetItems(e.Ways.Select(w => KeyValuePair.Create(w.Number, w))),
-        Pods.RemoveRange(e.FreedPods).SetItems(e.Pods.Select(p => KeyValuePair.Create(p.Key, p))))
+        Paths.RemoveRange(e.RemovedPaths).SetItems(e.Paths.Select(p => KeyValuePair.Create(p.Number, p))),
+        Pods.RemoveRange(e.RemovedPods).SetItems(e.Pods.Select(p => KeyValuePair.Create(p.Key, p))))
     {
         Services = e.Services ?? Services,
     };

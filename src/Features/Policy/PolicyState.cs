@@ -30,11 +30,11 @@ public sealed record PolicyState(
 
     /// <summary>Whether the cluster's policies have been read. Until then, an unknown policy may select a pod that is not in <see cref="Pods"/>.</summary>
     [JsonPropertyName("areRead")]
-    public bool AreRead { get; init; }
+    public bool HasSynced { get; init; }
 
     /// <summary>Whether the cluster had any policy when the policies were last read.</summary>
     [JsonPropertyName("anyExist")]
-    public bool AnyExist { get; init; }
+    public bool ClusterHasPolicies { get; init; }
 
     [JsonIgnore]
     public bool IsEmpty => Rules.IsEmpty && Sets.IsEmpty && Pods.IsEmpty;
@@ -61,11 +61,11 @@ public sealed record PolicyState(
             sequenceNr,
             Rules.RemoveRange(e.RemovedRules).SetItems(e.Rules.Select(r => KeyValuePair.Create(r.Id, r))),
             sets.ToImmutable(),
-            Pods.RemoveRange(e.FreedPods).SetItems(e.Pods.Select(p => KeyValuePair.Create(p.Key, p))))
+            Pods.RemoveRange(e.RemovedPods).SetItems(e.Pods.Select(p => KeyValuePair.Create(p.Key, p))))
         {
             RecentChanges = RecentSetChanges.Append(this, e),
-            AreRead = e.AreRead ?? AreRead,
-            AnyExist = e.AnyExist ?? AnyExist,
+            HasSynced = e.HasSynced ?? HasSynced,
+            ClusterHasPolicies = e.ClusterHasPolicies ?? ClusterHasPolicies,
         };
     }
 }

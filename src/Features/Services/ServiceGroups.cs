@@ -69,7 +69,7 @@ public static class ServiceGroups
 
     /// <summary>Translates a new connection to an endpoint.</summary>
     public static FlowAction DnatTo(ServiceEndpoint endpoint) => FlowAction.Ct(commit: true, zone: ServiceLayout.ServiceZone,
-        table: (byte)ServiceLayout.EndpointConntrackTable, nat: NatAction.Dst(endpoint.Address.ToNet(), portMin: endpoint.Port));
+        table: (byte)ServiceLayout.EndpointConntrackTable, nat: NatAction.Dst(endpoint.Address.ToIPAddress(), portMin: endpoint.Port));
 
     /// <summary>
     /// Derives each endpoint's number from its address and port, so that it is stable when other endpoints change. On a collision, which has a probability of 1

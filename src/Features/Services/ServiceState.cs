@@ -42,7 +42,7 @@ public sealed class ServiceState : IServiceProxyState
 
     /// <summary>Whether the cluster's Services have been read. Until then, an address that is not here may be a Service's.</summary>
     [JsonPropertyName("areRead")]
-    public bool AreRead { get; init; }
+    public bool HasSynced { get; init; }
 
     /// <summary>The last assigned id. The next free id after it is assigned next, so that a released id is reused as late as possible.</summary>
     public uint LastId { get; init; }
@@ -59,7 +59,7 @@ public sealed class ServiceState : IServiceProxyState
     public ServiceFrontend? Find(uint id) => id / PageSize < _pages.Length ? _pages[(int)(id / PageSize)]?[id % PageSize] : null;
 
     /// <summary>The frontends that were added, removed or changed compared with another state, usually an earlier one, sorted by id.</summary>
-    /// <remarks><see cref="Scope"/> and <see cref="AreRead"/> are for the caller to compare.</remarks>
+    /// <remarks><see cref="Scope"/> and <see cref="HasSynced"/> are for the caller to compare.</remarks>
     public IEnumerable<FrontendChange> ChangesSince(ServiceState before)
     {
         for (var page = 0; page < Math.Max(_pages.Length, before._pages.Length); page++)
@@ -80,15 +80,15 @@ public sealed class ServiceState : IServiceProxyState
     {
         var changed = e.Endpoints.Select(change => (Change: change, Old: Find(change.Id))).Where(c => c.Old is not null)
             .Select(c => c.Old! with { Endpoints = Apply(c.Old!.Endpoints, c.Change) });
-        return With(sequenceNr, [.. e.Frontends, .. changed], e.Removed, e.Scope ?? Scope, e.AreRead ?? AreRead);
+        return With(sequenceNr, [.. e.Frontends, .. changed], e.Removed, e.Scope ?? Scope, e.HasSynced ?? HasSynced);
     }
 
     /// <summary>Returns the state with these frontends changed and removed.</summary>
     public ServiceState With(ImmutableArray<ServiceFrontend> changed, ImmutableArray<uint> removed) =>
-        changed.IsEmpty && removed.IsEmpty ? this : With(SequenceNr, changed, removed, Scope, AreRead);
+        changed.IsEmpty && removed.IsEmpty ? this : With(SequenceNr, changed, removed, Scope, HasSynced);
 
-    public ServiceState With(ServiceScope scope, bool areRead) =>
-        (scope, areRead) == (Scope, AreRead) ? this : With(SequenceNr, [], [], scope, areRead);
+    public ServiceState With(ServiceScope scope, bool hasSynced) =>
+        (scope, hasSynced) == (Scope, HasSynced) ? this : With(SequenceNr, [], [], scope, hasSynced);
 
     /// <summary>The events that turn an earlier state into this one; none if the two are equal.</summary>
     /// <param name="reason">The object changes that caused it, as a sentence.</param>
@@ -107,16 +107,16 @@ public sealed class ServiceState : IServiceProxyState
             size += change.New is null ? 1 : change.New.EqualsExceptEndpoints(change.Old) ? next.Endpoints[^1].Size : 10 + change.New.Endpoints.Length;
         }
         // Only the last event may mark the Services as completely read.
-        next = next with { Scope = Scope == before.Scope ? null : Scope, AreRead = AreRead == before.AreRead ? null : AreRead };
+        next = next with { Scope = Scope == before.Scope ? null : Scope, HasSynced = HasSynced == before.HasSynced ? null : HasSynced };
         if (!next.IsEmpty)
             yield return next;
     }
 
-    private ServiceState With(long sequenceNr, ImmutableArray<ServiceFrontend> changed, ImmutableArray<uint> removed, ServiceScope scope, bool areRead) =>
+    private ServiceState With(long sequenceNr, ImmutableArray<ServiceFrontend> changed, ImmutableArray<uint> removed, ServiceScope scope, bool hasSynced) =>
         new(sequenceNr, UpdatePages(_pages, changed, removed))
         {
             Scope = scope,
-            AreRead = areRead,
+            HasSynced = hasSynced,
             LastId = changed.Select(f => f.Id).LastOrDefault(id => Find(id) is null, LastId),
         };
 
@@ -190,7 +190,7 @@ public static class ServiceStateSnapshot
         ArgumentNullException.ThrowIfNull(state);
         using var writer = new Utf8JsonWriter(output);
         writer.WriteStartObject();
-        var all = new ServiceState(state.SequenceNr, frontends: null) { Scope = state.Scope, AreRead = state.AreRead, LastId = state.LastId };
+        var all = new ServiceState(state.SequenceNr, frontends: null) { Scope = state.Scope, HasSynced = state.HasSynced, LastId = state.LastId };
         using (var header = JsonSerializer.SerializeToDocument(all, ServiceStateJson.Default.ServiceState))
         {
             foreach (var property in header.RootElement.EnumerateObject().Where(p => p.Name != Frontends))

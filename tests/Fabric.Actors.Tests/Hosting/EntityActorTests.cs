@@ -49,7 +49,7 @@ public sealed class EntityActorTests : TestKit, IAsyncLifetime
         var status = await StatusAsync();
 
         Assert.Equal("/user/entities/tally:a:1", status.Path);
-        Assert.Equal((true, 0, null), (status.IsAlive, status.Restarts, status.StoppedBecause));
+        Assert.Equal((true, 0, null), (status.IsAlive, status.Restarts, status.StopReason));
     }
 
     [Fact]
@@ -80,7 +80,7 @@ public sealed class EntityActorTests : TestKit, IAsyncLifetime
             ExpectMsg<AskResult.Unavailable>();
         ExpectTerminated(tally);
         var status = await StatusAsync();
-        Assert.Equal((false, 3, "tally/a/1 failed: broken while deciding"), (status.IsAlive, status.Restarts, status.StoppedBecause));
+        Assert.Equal((false, 3, "tally/a/1 failed: broken while deciding"), (status.IsAlive, status.Restarts, status.StopReason));
         Assert.Equal(3, _host.Restarts);
     }
 

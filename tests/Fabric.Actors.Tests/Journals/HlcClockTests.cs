@@ -38,7 +38,7 @@ public sealed class HlcClockTests
         var reading = clock.Next();
         Assert.Equal(new Hlc(_time.Wall.ToUnixTimeMilliseconds(), 0), reading.Hlc);
         Assert.Equal(_time.Wall, reading.Wall);
-        Assert.Null(reading.Stepped);
+        Assert.Null(reading.ClockStep);
     }
 
     [Fact]
@@ -79,9 +79,9 @@ public sealed class HlcClockTests
         _time.Pass(TimeSpan.FromSeconds(10));
         _time.Wall += TimeSpan.FromMilliseconds(milliseconds);
         var reading = clock.Next();
-        Assert.Equal(TimeSpan.FromMilliseconds(milliseconds), reading.Stepped);
+        Assert.Equal(TimeSpan.FromMilliseconds(milliseconds), reading.ClockStep);
         Assert.True(reading.Hlc > before);
-        Assert.Null(clock.Next().Stepped);
+        Assert.Null(clock.Next().ClockStep);
     }
 
     [Fact]
@@ -90,7 +90,7 @@ public sealed class HlcClockTests
         var clock = new HlcClock(_time, default);
         _time.Wall += TimeSpan.FromHours(1);
         clock.Observe(new Hlc(_time.Wall.ToUnixTimeMilliseconds(), 0));
-        Assert.Equal(TimeSpan.FromHours(1), clock.Next().Stepped);
+        Assert.Equal(TimeSpan.FromHours(1), clock.Next().ClockStep);
     }
 
     [Fact]
@@ -99,7 +99,7 @@ public sealed class HlcClockTests
         var clock = new HlcClock(_time, default);
         _time.Pass(TimeSpan.FromSeconds(100));
         _time.Wall += TimeSpan.FromMilliseconds(999);
-        Assert.Null(clock.Next().Stepped);
+        Assert.Null(clock.Next().ClockStep);
     }
 
     // An odd timestamp frequency shows where ticks are taken for timestamps.

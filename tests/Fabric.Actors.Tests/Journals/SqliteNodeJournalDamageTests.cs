@@ -60,7 +60,7 @@ public sealed class SqliteNodeJournalDamageTests : IDisposable
         var link = File.CreateSymbolicLink($"{_directory.File}.link", Path.GetFileName(_directory.File)).FullName;
 
         await using (var reader = SqliteNodeJournal.OpenReadOnly(link))
-            Assert.Equal(900, (await reader.SummarizeAsync(default)).Horizon.LastOrdering);
+            Assert.Equal(900, (await reader.SummarizeAsync(default)).Extent.LastOrdering);
         await using (var writer = SqliteNodeJournal.Open(link))
             Assert.Equal(900, writer.LastOrdering);
 

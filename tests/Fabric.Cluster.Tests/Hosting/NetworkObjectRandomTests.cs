@@ -81,7 +81,7 @@ public sealed class NetworkObjectRandomTests
     {
         foreach (var network in (await world.StateAsync()).Networks.Values)
         {
-            foreach (var held in network.Holdings.Values)
+            foreach (var held in network.Allocations.Values)
                 await world.DoAsync(new VirtualNetworks.Command.ReleaseNodeBlocks(network.Name, new NodeRef(held.Node, held.Uid), "no pods"));
         }
     }

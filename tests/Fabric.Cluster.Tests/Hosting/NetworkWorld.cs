@@ -86,7 +86,7 @@ internal sealed class NetworkWorld(SimulatedTime time, Func<NetworkWorld, INetwo
 
     /// <summary>The node that answers for an address; null: none does.</summary>
     public async Task<NodeName?> PlaceOfAsync(string address) =>
-        (await PlacesAsync()).Places.GetValueOrDefault(IpAddress.Parse(address))?.Node;
+        (await PlacesAsync()).ByAddress.GetValueOrDefault(IpAddress.Parse(address))?.Node;
 
     public async Task DrainAsync(NodeName node, bool isDrained) =>
         Assert.IsType<AskResult.Replied>(await Operator.Membership.AskAsync(new Membership.Command.Drain(node, isDrained, "by a test"), default));

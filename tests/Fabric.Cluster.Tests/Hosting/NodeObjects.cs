@@ -53,7 +53,7 @@ internal sealed class NodeObjects : INodeObjects
 
     public async Task RunAsync(CancellationToken cancellationToken)
     {
-        Hear();
+        DeliverChanges();
         try
         {
             await new ChangeSignal().WaitAsync(0, cancellationToken);
@@ -64,7 +64,7 @@ internal sealed class NodeObjects : INodeObjects
         }
     }
 
-    public void Hear()
+    public void DeliverChanges()
     {
         _seen = _stored;
         Changed.Raise();
@@ -74,6 +74,6 @@ internal sealed class NodeObjects : INodeObjects
     {
         _stored = stored;
         if (IsHeard)
-            Hear();
+            DeliverChanges();
     }
 }

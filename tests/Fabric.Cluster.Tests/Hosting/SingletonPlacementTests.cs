@@ -86,7 +86,7 @@ public sealed class SingletonPlacementTests
     public void A_connected_client_does_not_follow_the_lease_until_it_loses_its_member() => SimulatedLoop.Run(async time =>
     {
         var store = new MemoryClusterStore();
-        var leader = new SingletonLeaseRecord(new NodeName("leader"), "uid-leader", 1) { IsListening = true };
+        var leader = new SingletonLeaseRecord(new NodeName("leader"), "uid-leader", 1) { MonitorsReachability = true };
         await store.PutLeaseAsync(SingletonLeaseRecord.LeaseName, leader.Encode(), Lease, 0, CancellationToken.None);
         var nodes = Start(time, out var runs, store);
         foreach (var node in nodes)

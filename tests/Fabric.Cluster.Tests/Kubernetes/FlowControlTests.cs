@@ -19,7 +19,7 @@ public sealed class FlowControlTests
         var names = server.Kubectl("get", "flowschemas,prioritylevelconfigurations", "-o", "jsonpath={range .items[*]}{.metadata.uid}={.metadata.name} {end}")
             .Trim().Split(' ').Select(pair => pair.Split('=')).ToDictionary(pair => pair[0], pair => pair[1]);
         var kubeconfig = server.WriteKubeconfig("flows", """{"as": "system:serviceaccount:fabric-system:fabric-node"}""");
-        using var access = ApiAccess.Read(new KubernetesTarget(Kubeconfig: kubeconfig), null, TimeProvider.System);
+        using var access = ApiAccess.Load(new KubernetesTarget(Kubeconfig: kubeconfig), null, TimeProvider.System);
 
         Assert.Equal(("fabric-leases", "fabric-leases"), await ClassifyAsync(HttpMethod.Patch, $"{Leases}/none"));
         Assert.Equal(("fabric-store", "workload-low"), await ClassifyAsync(HttpMethod.Get, Leases));

@@ -105,7 +105,7 @@ public sealed class WireFaultTests
         });
         Assert.Equal(ApiFault.Expired, failure.Fault);
         Assert.Collection(seen,
-            e => Assert.True(e is WatchEvent<NodeObject>.Put { IsNew: true, Object.Metadata.Name: "a" }),
+            e => Assert.True(e is WatchEvent<NodeObject>.Upserted { IsNew: true, Object.Metadata.Name: "a" }),
             e => Assert.Equal(new WatchEvent<NodeObject>.Bookmark("9"), e));
     }
 

@@ -82,21 +82,21 @@ public sealed class UpgradeTests
     [Fact]
     public void The_finalization_delay_starts_when_the_last_member_is_upgraded()
     {
-        Assert.Null(_state.ReadByAll);
+        Assert.Null(_state.CommonLevel);
         Observe(See("a", New), See("b", Last));
-        Assert.Equal(new CommonFormatLevel(Last, At), _state.ReadByAll);
+        Assert.Equal(new CommonFormatLevel(Last, At), _state.CommonLevel);
         _at += TimeSpan.FromHours(1);
         Observe(See("a", New), See("b", New, incarnation: 2));
         var reached = new CommonFormatLevel(New, _at);
-        Assert.Equal(reached, _state.ReadByAll);
+        Assert.Equal(reached, _state.CommonLevel);
         _at += TimeSpan.FromHours(1);
         Observe(See("a", New, incarnation: 2), See("b", New, incarnation: 2), See("c", New));
-        Assert.Equal(reached, _state.ReadByAll);
+        Assert.Equal(reached, _state.CommonLevel);
         Observe(See("a", New, incarnation: 2), See("b", New, incarnation: 2), See("c", Last, incarnation: 2));
-        Assert.Equal(new CommonFormatLevel(Last, _at), _state.ReadByAll);
+        Assert.Equal(new CommonFormatLevel(Last, _at), _state.CommonLevel);
         _at += TimeSpan.FromHours(1);
         Do(new Membership.Command.Remove(new NodeName("c"), null, IsForced: true, "gone"));
-        Assert.Equal(new CommonFormatLevel(New, _at), _state.ReadByAll);
+        Assert.Equal(new CommonFormatLevel(New, _at), _state.CommonLevel);
     }
 
     [Fact]
@@ -121,7 +121,7 @@ public sealed class UpgradeTests
                 if (draw.Next(4) == 0 && Entity.Decide(_state, Finalize(New), At) is Decision.Accepted)
                     Do(Finalize(New));
                 Assert.All(_state.Members.Values, m => Assert.True(m.EventLevel >= _state.EventLevel, $"seed {seed}, step {step}: {m}"));
-                Assert.Equal(_state.Members.IsEmpty ? null : _state.Members.Values.Min(m => m.EventLevel), _state.ReadByAll?.Level);
+                Assert.Equal(_state.Members.IsEmpty ? null : _state.Members.Values.Min(m => m.EventLevel), _state.CommonLevel?.Level);
                 Assert.Empty(Observe([.. leases.Values]));
             }
         }

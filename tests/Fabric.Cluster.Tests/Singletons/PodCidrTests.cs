@@ -73,7 +73,7 @@ public sealed class PodCidrTests
         Do(new PodCidr.Command.Free([Node("b")], "removed"));
         Assert.Single(Assign("b").OfType<PodCidrEvent.PodCidrRunningLow>());
         Do(new PodCidr.Command.Add(new ClusterCidr(Cidr.Parse("10.245.0.0/24"), 27)));
-        Assert.Empty(_state.LowIsV6);
+        Assert.Empty(_state.FamiliesRunningLow);
     }
 
     [Fact]

@@ -99,9 +99,9 @@ public sealed class VirtualNetworksTests
         Create("blue", 0, Subnet("10.9.0.0/25", 26));
         Take("a");
         Take("b");
-        Assert.Equal("blocks-exhausted: network blue: no free /26 in 10.9.0.0/25: 2 of 2 blocks at nodes a, b", Take("c"));
+        Assert.Equal("blocks-exhausted: network blue: no free /26 in 10.9.0.0/25: 2 of 2 blocks are assigned to nodes a, b", Take("c"));
         Return("b");
-        Assert.Equal("blocks-exhausted: network blue: no free /26 in 10.9.0.0/25: 1 of 2 blocks at node a, 1 are quarantined",
+        Assert.Equal("blocks-exhausted: network blue: no free /26 in 10.9.0.0/25: 1 of 2 blocks are assigned to node a, 1 are quarantined",
             Take("c"));
     }
 
@@ -213,7 +213,7 @@ public sealed class VirtualNetworksTests
         Assert.Equal("network blue deleted, VNI 4096", Do(new Command.Delete(Name("blue"))));
         Assert.Equal("", Do(new Command.Delete(Name("blue"))));
         var gone = Assert.Single(_state.Deleted);
-        Assert.NotEmpty(Do(new Command.Forget(gone)));
+        Assert.NotEmpty(Do(new Command.Purge(gone)));
         Assert.StartsWith("unknown-network", Do(new Command.Delete(Name("blue"))), StringComparison.Ordinal);
     }
 
@@ -228,7 +228,7 @@ public sealed class VirtualNetworksTests
         // The return was decided on the same state, so the store refuses it once this event is there.
         Assert.NotEmpty(Do(new Command.AllocateBlocks(Name("blue"), Node("a"), MayBeReleasing: true)));
 
-        Assert.Equal<Cidr>(before.Networks[Name("blue")].Holdings["uid-a"].Blocks, _state.Networks[Name("blue")].Holdings["uid-a"].Blocks);
+        Assert.Equal<Cidr>(before.Networks[Name("blue")].Allocations["uid-a"].Blocks, _state.Networks[Name("blue")].Allocations["uid-a"].Blocks);
     }
 
     [Fact]
@@ -287,7 +287,7 @@ public sealed class VirtualNetworksTests
         Assert.Equal(_state.Networks.Count, _state.Networks.Values.Select(n => n.Vni).Append(DefaultVni).Distinct().Count() - 1);
         foreach (var network in _state.Networks.Values)
         {
-            var blocks = network.Holdings.Values.SelectMany(h => h.Blocks).ToList();
+            var blocks = network.Allocations.Values.SelectMany(h => h.Blocks).ToList();
             Assert.Equal(blocks.Count, blocks.Distinct().Count());
             Assert.All(network.Claims.Keys, a => Assert.DoesNotContain(blocks, b => b.Contains(a)));
             Assert.All(blocks, b => Assert.DoesNotContain(b, network.Quarantined.Keys));

@@ -26,9 +26,9 @@ public sealed class HostFilesTests : IDisposable
 
         var sent = await SendAsync($$"""{"cniVersion": "1.0.0", "name": "x", "type": "{{type}}", "configuration_path": "/etc/own.conf"}""");
 
-        var text = sent[CniProtocol.FlatFileKey]?.GetValue<string>();
+        var text = sent[CniProtocol.OvsCniDefaultsKey]?.GetValue<string>();
         Assert.Equal(expected, text is null ? null : JsonNode.Parse(text)!["bridge"]!.GetValue<string>());
-        Assert.Equal(expected is null ? null : $"/etc/{expected}", sent[CniProtocol.FlatFilePathKey]?.GetValue<string>());
+        Assert.Equal(expected is null ? null : $"/etc/{expected}", sent[CniProtocol.OvsCniDefaultsPathKey]?.GetValue<string>());
     }
 
     [SkippableFact]

@@ -41,7 +41,7 @@ public sealed class DryRunTests(DryRunLab lab) : IClassFixture<DryRunLab>
         Assert.NotEmpty(report.Added);
         Assert.Equal((before.Except(after).Count(), after.Except(before).Count()), (report.Removed.Length, report.Added.Length));
         Assert.True(report.Connections > 0);
-        Assert.DoesNotContain(report.Verdicts, verdict => verdict.IsCut);
+        Assert.DoesNotContain(report.Verdicts, verdict => verdict.IsNewlyBlocked);
     });
 
     private static DryRunReport Run(EndToEndNode node) => JsonSerializer.Deserialize(

@@ -50,9 +50,9 @@ public static class Leaks
         Compare(found, "links", hosts, HostLinks(node));
         Compare(found, "ports", hosts.Union(OwnPorts), node.BridgePorts());
         Compare(found, "attachments", attachments, [.. state.Ports.Keys]);
-        Compare(found, "held ofports", attachments, [.. state.Bridge.Allocator.Held.Keys]);
+        Compare(found, "held ofports", attachments, [.. state.Bridge.Allocator.Allocations.Keys]);
         foreach (var (pool, held) in state.Pools.Where(p => p.Value.Cidr is { IsV6: false }))
-            Compare(found, pool.ToString(), addresses, [.. held.Allocator.Holders.Keys]);
+            Compare(found, pool.ToString(), addresses, [.. held.Allocator.Owners.Keys]);
         var programmed = state.Flows.Programmed;
         if (programmed.Count != node.Flows().Length)
             found.Add($"{node.Flows().Length} flows on the bridge, {programmed.Count} in the journal");

@@ -177,7 +177,7 @@ public sealed class MonitoringTests(MonitoringLab lab) : IClassFixture<Monitorin
             metadata: {name: isolate, namespace: default}
             spec: {podSelector: {}}
             """);
-        await LabWait.UntilAsync(async () => (await lab.First.StateAsync()).Policies.AnyExist, "the policy is known", Long);
+        await LabWait.UntilAsync(async () => (await lab.First.StateAsync()).Policies.ClusterHasPolicies, "the policy is known", Long);
         lab.Way.SetDown(true);
         await lab.First.CrashAndRestartAsync();
         using var pod = lab.First.NewPod();

@@ -40,7 +40,7 @@ public sealed class StoredJournalTests
         Assert.Empty(Missing(expected, JsonOf(state), "state"));
         var past = await stored.History.StateAtAsync((EventBound?)null, s_none);
         Assert.Empty(Missing(expected, JsonOf(past.State), "state from its snapshot"));
-        var flows = await (await HistoricalResults.CreateAsync(stored.History, null, s_none)).FlowsAsync(s_none);
+        var flows = await (await HistoricalResults.CreateAsync(stored.History, null, s_none)).GetFlowsAsync(s_none);
         Assert.Contains(flows.Flows, f => f.Match == "ip,in_port=64" && f.Actions == "resubmit(,20)");
         Assert.InRange(new FileInfo(Path.Combine(Folder(), $"{version}.db")).Length, 1, MaxBytes);
     }

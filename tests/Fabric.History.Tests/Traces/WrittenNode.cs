@@ -121,7 +121,7 @@ internal sealed class WrittenNode : IAsyncDisposable
     /// <summary>Writes a Service journal with one event, which enables these Services, also for external clients.</summary>
     public async Task ServeAsync(params ServiceFrontend[] services)
     {
-        var change = new ServicesChanged("the cluster's Services have been read", [.. services], [], []) { Scope = ServiceScope.All, AreRead = true };
+        var change = new ServicesChanged("the cluster's Services have been read", [.. services], [], []) { Scope = ServiceScope.All, HasSynced = true };
         var at = _clock.Next();
         var envelope = new EventEnvelope
         {

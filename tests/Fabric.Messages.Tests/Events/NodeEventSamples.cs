@@ -34,7 +34,7 @@ internal static class NodeEventSamples
         {
             Virtual = new VirtualAttachment(new NetworkName("blue"), [IpAddress.Parse("10.9.0.200")]),
         },
-        ["attachment-requested-1.further"] = Requested() with { MadeWith = new InterfaceName("eth0") },
+        ["attachment-requested-1.further"] = Requested() with { OwnerInterface = new InterfaceName("eth0") },
         ["attachment-requested-1.bridge"] = Requested() with
         {
             Pools = [], RequestedAddresses = [], Virtual = UserBridgePort.PlaceholderNetwork,
@@ -60,7 +60,7 @@ internal static class NodeEventSamples
         ["attachment-ready-1.timed"] = Ready() with { LinkMadeAt = At, ForwardingAt = At.AddMilliseconds(6) },
         ["attachment-ready-1.beside"] = Ready() with
         {
-            RoutesLeftOut = [new PodRoute(Cidr.Parse("0.0.0.0/0"), IpAddress.Parse("10.244.3.1"))],
+            SkippedRoutes = [new PodRoute(Cidr.Parse("0.0.0.0/0"), IpAddress.Parse("10.244.3.1"))],
         },
         ["attachment-ready-1.bridge"] = Ready() with { OfPort = UserBridgePort.NoOfPort, UserOfPort = 32769 },
         ["attachment-ready-1.leased"] = Leased() with { Ready = Ready() },
@@ -88,7 +88,7 @@ internal static class NodeEventSamples
         ["pool-block-removed-1"] = new PoolEvent.BlockRemoved(Cidr.Parse("10.60.0.16/28"), "it is empty"),
         ["pool-closed-1"] = new PoolEvent.PoolClosed(Cidr.Parse("10.244.3.0/24"), "drained"),
         ["pool-opened-1"] = new PoolEvent.PoolOpened(Cidr.Parse("10.244.3.0/24"), 3),
-        ["address-allocated-1"] = new PoolEvent.AddressAllocated(s_attachment, IpAddress.Parse("10.244.3.7"), EndedRest: false),
+        ["address-allocated-1"] = new PoolEvent.AddressAllocated(s_attachment, IpAddress.Parse("10.244.3.7"), WasQuarantined: false),
         ["address-released-1"] = new PoolEvent.AddressReleased(s_attachment, IpAddress.Parse("10.244.3.7"), At),
         ["bridge-configured-1"] = new BridgeEvent.BridgeConfigured("br-fabric", "netdev", 1, new InterfaceName("fabric-gw0"),
             MacAddress.Parse("0a:58:0a:f4:03:01"), new OfPort(2), new InterfaceName("fabric-tun0"), new OfPort(1), OverlayKind.Geneve,
@@ -121,7 +121,7 @@ internal static class NodeEventSamples
         {
             DirectMtuBytes = 1500,
         },
-        ["ofport-taken-1"] = new BridgeEvent.OfPortTaken(s_attachment, new OfPort(64), EndedRest: true),
+        ["ofport-taken-1"] = new BridgeEvent.OfPortTaken(s_attachment, new OfPort(64), WasQuarantined: true),
         ["ofport-freed-1"] = new BridgeEvent.OfPortFreed(s_attachment, new OfPort(64), At),
         ["tunnel-opened-1"] = new TunnelEvent.TunnelOpened(new NodeName("node-b"), "3f2a",
             [IpAddress.Parse("192.0.2.20"), IpAddress.Parse("2001:db8::20")],

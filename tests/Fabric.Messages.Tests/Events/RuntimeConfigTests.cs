@@ -14,7 +14,7 @@ public sealed class RuntimeConfigTests
         Assert.Equal(s_wanted, kept.Runtime);
         Assert.Same(RuntimeConfig.None, requested.Runtime);
         // The digest of an interface that annotations ask for begins with that of the runtime's own.
-        Assert.Same(RuntimeConfig.None, (kept with { MadeWith = new InterfaceName("eth0") }).Runtime);
+        Assert.Same(RuntimeConfig.None, (kept with { OwnerInterface = new InterfaceName("eth0") }).Runtime);
         Assert.Equal("sha256:77aa", RuntimeConfig.None.AppendTo("sha256:77aa"));
     }
 

@@ -15,8 +15,8 @@ public sealed class IpAddressTests
     {
         var address = IpAddress.Parse(text);
         Assert.Equal(text, address.ToString());
-        Assert.Equal(IPAddress.Parse(text), address.ToNet());
-        Assert.Equal(address, IpAddress.From(address.ToNet()));
+        Assert.Equal(IPAddress.Parse(text), address.ToIPAddress());
+        Assert.Equal(address, IpAddress.From(address.ToIPAddress()));
     }
 
     // RFC 5952, section 4: lower case, the longest run of zeros shortened, the first of two equal ones.

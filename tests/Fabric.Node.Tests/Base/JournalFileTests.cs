@@ -28,7 +28,7 @@ public sealed class JournalFileTests : IDisposable
         var (journal, replaced) = JournalFile.Open(_path, 1, TimeProvider.System, _log);
         await using var _ = journal;
         Assert.Equal(0, journal.LastOrdering);
-        Assert.Equal(new string('x', 5000), await File.ReadAllTextAsync(replaced!.KeptAs));
+        Assert.Equal(new string('x', 5000), await File.ReadAllTextAsync(replaced!.BackupPath));
     }
 
     [Fact]

@@ -104,9 +104,9 @@ public sealed class AnnotatedConfigurationTests
     {
         var (plain, other) = (Plain(), Plain(""","mtu":1300"""));
         var annotated = Annotated(plain, mac: "02:00:00:00:00:07");
-        Assert.True(ConfigurationDigest.IsWithAnnotations(annotated.Digest, plain.Digest));
-        Assert.False(ConfigurationDigest.IsWithAnnotations(annotated.Digest, other.Digest));
-        Assert.False(ConfigurationDigest.IsWithAnnotations(plain.Digest, plain.Digest));
+        Assert.True(ConfigurationDigest.ExtendsWithAnnotations(annotated.Digest, plain.Digest));
+        Assert.False(ConfigurationDigest.ExtendsWithAnnotations(annotated.Digest, other.Digest));
+        Assert.False(ConfigurationDigest.ExtendsWithAnnotations(plain.Digest, plain.Digest));
     }
 
     [Fact]

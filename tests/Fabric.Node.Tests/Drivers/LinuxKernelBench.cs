@@ -20,7 +20,7 @@ internal sealed class LinuxKernelBench : KernelBench
     {
         _entered = NetworkNamespace.Open(_host.NetnsPath);
         // What is opened inside stays bound to that namespace.
-        _kernel = _entered.Run(() => new LinuxKernel(netdev: true, Sysctl.Proc, new CallbackLogger(failed)));
+        _kernel = _entered.Run(() => new LinuxKernel(isUserspace: true, Sysctl.Proc, new CallbackLogger(failed)));
     }
 
     public override IKernel Kernel => _kernel;

@@ -144,7 +144,7 @@ public sealed class AdminServerTests
         var same = KnownAssignments.Parse(await client.GetByteArrayAsync(VirtualIpPaths.AddressAssignments + "?after=7"));
         using var wrong = await client.GetAsync(VirtualIpPaths.AddressAssignments + "?after=-1");
 
-        Assert.Equal((7, new NodeName("node-a")), (known.SequenceNr, known.State!.Places[IpAddress.Parse("192.0.2.65")].Node));
+        Assert.Equal((7, new NodeName("node-a")), (known.SequenceNr, known.State!.ByAddress[IpAddress.Parse("192.0.2.65")].Node));
         Assert.Equal(new KnownAssignments(7, null), same);
         Assert.Equal(HttpStatusCode.BadRequest, wrong.StatusCode);
     }
@@ -191,7 +191,7 @@ public sealed class AdminServerTests
 
         Assert.Equal((HttpStatusCode.MethodNotAllowed, HttpStatusCode.OK), (looked.StatusCode, response.StatusCode));
         var answer = JsonSerializer.Deserialize(await response.Content.ReadAsStringAsync(), AdminJson.Default.AdminOperationResult)!;
-        Assert.Equal(("node-a", "it is done"), (answer.Node.Value, answer.Done));
+        Assert.Equal(("node-a", "it is done"), (answer.Node.Value, answer.Message));
         Assert.Equal([operation], admin.Node.Operations);
     }
 

@@ -21,7 +21,7 @@ public sealed partial class MetricsTests
         var metrics = new NodeMetrics("0.1.0");
         metrics.CniAnswered("ADD", 0, TimeSpan.FromMilliseconds(7));
         metrics.CniAnswered("ADD", 11, TimeSpan.FromSeconds(20));
-        metrics.AppendUnknown();
+        metrics.AppendOutcomeUnknown();
         await using var server = new MetricsServer(
             admin.Reader, admin.Journal, metrics, [new StateMetrics(), new PolicyMetrics(admin.Reader)], TimeProvider.System, admin);
         await server.StartAsync(new IPEndPoint(IPAddress.Loopback, 0), CancellationToken.None);

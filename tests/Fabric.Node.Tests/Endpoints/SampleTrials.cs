@@ -23,6 +23,6 @@ public sealed class SampleTrials : IPolicyDryRun
                 Connection("jobs/backup (gone)", 4, now.AddMinutes(-30), false, $"no rule of {first} allows it", "allow it"),
             ],
             [Connection($"{ns}/cron", 5, now.AddMinutes(-40), false, $"now: no rule of {first} allows it", null)],
-            [.. deleted.Select(name => new OpenedPod(name, PolicyDirection.Ingress))]));
+            [.. deleted.Select(name => new UnisolatedPod(name, PolicyDirection.Ingress))]));
     }
 }

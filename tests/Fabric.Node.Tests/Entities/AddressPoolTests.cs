@@ -91,11 +91,11 @@ public sealed class AddressPoolTests
         Release("b");
         _pool.After(TimeSpan.FromSeconds(60) - TimeSpan.FromTicks(1));
         var early = Assert.IsType<PoolEvent.AddressAllocated>(Assert.Single(_pool.Events(Allocate("e"))));
-        Assert.True(early.EndedRest);
+        Assert.True(early.WasQuarantined);
         Release("c");
         _pool.After(TimeSpan.FromSeconds(60));
         var late = Assert.IsType<PoolEvent.AddressAllocated>(Assert.Single(_pool.Events(Allocate("f"))));
-        Assert.Equal(("10.244.3.5", false), (late.Address.ToString(), late.EndedRest));
+        Assert.Equal(("10.244.3.5", false), (late.Address.ToString(), late.WasQuarantined));
     }
 
     [Fact]
@@ -109,7 +109,7 @@ public sealed class AddressPoolTests
             _pool.After(TimeSpan.FromSeconds(1));
         }
         var events = _pool.Events(Allocate("e"));
-        Assert.Equal([new PoolEvent.AddressAllocated(Attachment("e"), IpAddress.Parse("10.244.3.5"), EndedRest: true)], events);
+        Assert.Equal([new PoolEvent.AddressAllocated(Attachment("e"), IpAddress.Parse("10.244.3.5"), WasQuarantined: true)], events);
     }
 
     [Fact]
@@ -160,7 +160,7 @@ public sealed class AddressPoolTests
         Open();
         Assert.Equal("10.244.3.5", _pool.Reply<Reply.Allocated>(Allocate("a", "10.244.3.5")).Address.Address.ToString());
         Release("a");
-        Assert.Equal([new PoolEvent.AddressAllocated(Attachment("b"), IpAddress.Parse("10.244.3.5"), EndedRest: true)],
+        Assert.Equal([new PoolEvent.AddressAllocated(Attachment("b"), IpAddress.Parse("10.244.3.5"), WasQuarantined: true)],
             _pool.Events(Allocate("b", "10.244.3.5")));
     }
 
@@ -222,15 +222,15 @@ public sealed class AddressPoolTests
         var resting = pool.State.Allocator.Quarantined;
         var decision = pool.When(command);
         var allocator = pool.State.Allocator;
-        Assert.Equal(allocator.Held.Count, allocator.Holders.Count);
-        foreach (var (holder, address) in allocator.Held)
+        Assert.Equal(allocator.Allocations.Count, allocator.Owners.Count);
+        foreach (var (holder, address) in allocator.Allocations)
         {
-            Assert.Equal(holder, allocator.Holders[address]);
+            Assert.Equal(holder, allocator.Owners[address]);
             Assert.InRange((int)(address.Bits - s_block.Network.Bits), 3, 6);
             Assert.False(allocator.Quarantined.ContainsKey(address));
         }
         if (decision is Decision.Accepted { Events: [PoolEvent.AddressAllocated taken] })
-            Assert.Equal(taken.EndedRest, resting.TryGetValue(taken.Address, out var since) && pool.Now - since < Allocator<IpAddress>.Quarantine);
+            Assert.Equal(taken.WasQuarantined, resting.TryGetValue(taken.Address, out var since) && pool.Now - since < Allocator<IpAddress>.Quarantine);
         if (decision is Decision.Accepted accepted)
         {
             var repeated = Assert.IsType<Decision.Accepted>(pool.When(command));

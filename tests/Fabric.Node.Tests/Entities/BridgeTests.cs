@@ -79,7 +79,7 @@ public sealed class BridgeTests
         Free("p5");
         _bridge.After(TimeSpan.FromSeconds(1));
         Free("p3");
-        Assert.Equal([new BridgeEvent.OfPortTaken(Attachment("one-more"), new OfPort(FirstPodOfPort + 5), EndedRest: true)],
+        Assert.Equal([new BridgeEvent.OfPortTaken(Attachment("one-more"), new OfPort(FirstPodOfPort + 5), WasQuarantined: true)],
             _bridge.Events(new Command.AllocateOfPort(Attachment("one-more"))));
     }
 
@@ -98,8 +98,8 @@ public sealed class BridgeTests
                 Assert.Empty(repeated.Events);
                 Assert.Equal(reply, repeated.Reply);
                 var allocator = bridge.State.Allocator;
-                Assert.Equal(allocator.Held.Count, allocator.Held.Values.Distinct().Count());
-                Assert.Equal(allocator.Held.OrderBy(h => h.Value).Select(h => h.Key), allocator.Holders.Values);
+                Assert.Equal(allocator.Allocations.Count, allocator.Allocations.Values.Distinct().Count());
+                Assert.Equal(allocator.Allocations.OrderBy(h => h.Value).Select(h => h.Key), allocator.Owners.Values);
             }
             bridge.StateSurvivesItsSnapshot();
         }).CheckSeeded();

@@ -84,7 +84,7 @@ public sealed class NodeNetworksTests
         _networks.Given(new NetworkEvent.NetworkJoined(new NetworkName("x"), new Vni(9), NodeNetworks.DefaultZone - 1, [s_subnet], []));
         Assert.Equal(NodeNetworks.MasqueradeZone + 1, Joined("blue").ConntrackZone);
         Assert.Equal(NodeNetworks.MasqueradeZone + 2, Assert.IsType<NetworkEvent.NetworkJoined>(Assert.Single(
-            _networks.Events(Join("red") with { AllocateZone = NodeNetworks.DefaultZone }))).ConntrackZone);
+            _networks.Events(Join("red") with { PreferredZone = NodeNetworks.DefaultZone }))).ConntrackZone);
     }
 
     [Fact]

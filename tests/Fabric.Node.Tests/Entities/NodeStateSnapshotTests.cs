@@ -11,7 +11,7 @@ public sealed class NodeStateSnapshotTests
 {
     private static readonly NodeState s_state = NodeState.Initial
         .With(PolicyState.Empty.Apply(7, new PoliciesChanged("test", [], [], [], [], [new PodPolicies("default", "db", null, false, true, false, [])], [])))
-        .With(ServiceState.Empty.With(ServiceScope.All, areRead: true)) with { Ordering = 9 };
+        .With(ServiceState.Empty.With(ServiceScope.All, hasSynced: true)) with { Ordering = 9 };
 
     [Fact]
     public void A_stored_slice_is_a_property_of_the_snapshot_and_comes_back()

@@ -322,7 +322,7 @@ public sealed class CniInstallerTests : IDisposable
             await installer.ReconcileAsync(isReady: true);
         Assert.Contains("05-cilium.conflist, which comes before 10-fabric.conflist and calls cilium-cni", installer.Fault, StringComparison.Ordinal);
         Assert.Single(said, s => s.Contains("05-cilium.conflist", StringComparison.Ordinal));
-        Assert.NotNull(installer.Installed);
+        Assert.NotNull(installer.InstalledPaths);
         var facts = installer.AddTo(NodeNetworkReportTests.Facts());
         Assert.Equal((installer.Fault, false), (Assert.Single(facts.Conditions), Assert.Single(facts.ObjectConditions).IsTrue));
         File.Delete(At("conf", "05-cilium.conflist"));
@@ -330,7 +330,7 @@ public sealed class CniInstallerTests : IDisposable
         Assert.Null(installer.Fault);
         facts = installer.AddTo(NodeNetworkReportTests.Facts());
         Assert.Empty(facts.Conditions);
-        Assert.Equal(new("Installed", true, "Written", installer.Installed), Assert.Single(facts.ObjectConditions));
+        Assert.Equal(new("Installed", true, "Written", installer.InstalledPaths), Assert.Single(facts.ObjectConditions));
         Assert.Contains(said, s => s.Contains("new pods get Fabric's network", StringComparison.Ordinal));
     }
 

@@ -8,7 +8,7 @@ public sealed class CookieTests
     [Theory]
     [InlineData(FlowKind.Bridge, 0UL, 0xf000_0000_0000_0000UL)]
     [InlineData(FlowKind.Pod, 0x1234UL, 0xf300_0000_0000_1234UL)]
-    [InlineData(PolicyFeature.FlowKind, Cookie.MaxCauseSet, 0xf500_ffff_ffff_ffffUL)]
+    [InlineData(PolicyFeature.FlowKind, Cookie.MaxOwnerId, 0xf500_ffff_ffff_ffffUL)]
     public void A_cookie_holds_mark_kind_and_cause_set(FlowKind kind, ulong causeSet, ulong value)
     {
         var cookie = new Cookie(kind, causeSet);
@@ -16,12 +16,12 @@ public sealed class CookieTests
         Assert.Equal(value, cookie.Value);
         Assert.True(Cookie.TryRead(value, out var read));
         Assert.Equal(cookie, read);
-        Assert.Equal((kind, causeSet), (read.Kind, read.CauseSet));
+        Assert.Equal((kind, causeSet), (read.Kind, read.OwnerId));
     }
 
     [Fact]
     public void A_cause_set_of_more_than_48_bits_is_refused() =>
-        Assert.Throws<ArgumentOutOfRangeException>(() => new Cookie(FlowKind.Pod, Cookie.MaxCauseSet + 1));
+        Assert.Throws<ArgumentOutOfRangeException>(() => new Cookie(FlowKind.Pod, Cookie.MaxOwnerId + 1));
 
     [Theory]
     [InlineData(0UL)]

@@ -40,7 +40,7 @@ public sealed class GoldenFlowsTests
         {
             Assert.True(Cookie.TryRead(flow.Cookie, out var cookie));
             Assert.Equal(FlowKind.Pod, cookie.Kind);
-            Assert.Equal(PipelineExample.Pod.OwnerId, cookie.CauseSet);
+            Assert.Equal(PipelineExample.Pod.OwnerId, cookie.OwnerId);
         });
     }
 

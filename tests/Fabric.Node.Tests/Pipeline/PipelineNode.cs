@@ -88,9 +88,9 @@ internal sealed class PipelineNode : IDisposable
         ["nft", "-f", "-"], null, NodeRuleset.Render(further(new NodeRulesetSpec
         {
             GatewayDevice = Gateway,
-            ClusterCidrs = [.. Parameters.ClusterCidrs.Select(c => new IPNetwork(c.Network.ToNet(), c.PrefixLength))],
-            HostIdentityV4 = Identity(v6: false).ToNet(),
-            HostIdentityV6 = Identity(v6: true).ToNet(),
+            ClusterCidrs = [.. Parameters.ClusterCidrs.Select(c => new IPNetwork(c.Network.ToIPAddress(), c.PrefixLength))],
+            HostIdentityV4 = Identity(v6: false).ToIPAddress(),
+            HostIdentityV6 = Identity(v6: true).ToIPAddress(),
             OverlayUdpPort = guarded ? 4789 : 1,
             Vteps = [.. vteps],
             RefusedMac = VirtualMac.RejectMarker.ToString(),

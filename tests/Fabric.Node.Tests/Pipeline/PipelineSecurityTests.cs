@@ -98,9 +98,9 @@ public sealed class PipelineSecurityTests(PipelineLab lab) : IClassFixture<Pipel
         await LabTraffic.AskAsync(pod.Namespace, lab.Pod2A.V6, 8080);
         await LabTraffic.ProvokeAsync(lab.Pod2A.Namespace, pod.V6, 4);
         await LabTraffic.ProvokeAsync(lab.Node1.Namespace, pod.V4, 4);
-        pod.Namespace.MustPing($"{lab.Pod2A.Endpoint.Addresses[0].ToNet()}");
+        pod.Namespace.MustPing($"{lab.Pod2A.Endpoint.Addresses[0].ToIPAddress()}");
         // The ICMPv6 connection that an unrestricted flush would abort the daemon on.
-        pod.Namespace.MustPing($"{lab.Pod2A.Endpoint.Addresses[1].ToNet()}");
+        pod.Namespace.MustPing($"{lab.Pod2A.Endpoint.Addresses[1].ToIPAddress()}");
         Assert.NotNull(await LabTraffic.AskAsync(lab.Pod1A.Namespace, lab.Pod1B.V4, 8080));
         var vswitchd = lab.Node1.Ovs.VswitchdPid;
         Assert.NotEmpty(Connections(pod));

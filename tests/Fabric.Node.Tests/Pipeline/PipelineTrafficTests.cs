@@ -143,9 +143,9 @@ public sealed class PipelineTrafficTests(PipelineLab lab) : IClassFixture<Pipeli
         var pod = await lab.Node1.AddPodAsync(21);
         try
         {
-            pod.Namespace.MustPing($"{lab.Pod2A.Endpoint.Addresses[0].ToNet()}");
-            pod.Namespace.MustPing($"{lab.Pod2A.Endpoint.Addresses[1].ToNet()}");
-            lab.Node2.Namespace.MustPing($"{pod.Endpoint.Addresses[0].ToNet()}");
+            pod.Namespace.MustPing($"{lab.Pod2A.Endpoint.Addresses[0].ToIPAddress()}");
+            pod.Namespace.MustPing($"{lab.Pod2A.Endpoint.Addresses[1].ToIPAddress()}");
+            lab.Node2.Namespace.MustPing($"{pod.Endpoint.Addresses[0].ToIPAddress()}");
         }
         finally
         {

@@ -37,10 +37,10 @@ public sealed class PodRulesetTests
         pair.Apply(Isolated(ingress: true, egress: false), Allow(1, null, "udp"));
         Assert.False(await pair.IsReachedAsync(80));
 
-        var named = Allow(1, null) with { HasPortsOfPods = true };
+        var named = Allow(1, null) with { HasNamedPorts = true };
         pair.Apply(Isolated(ingress: true, egress: false) with { Rules = [new AppliedRule(1, new PortRange(PortRange.Tcp, 90))] }, named);
         Assert.Equal((true, false), (await pair.IsReachedAsync(90), await pair.IsReachedAsync(80)));
-        pair.Apply(Isolated(ingress: false, egress: true), Allow(1, ["with a port"]) with { Direction = PolicyDirection.Egress, HasPortsOfPods = true });
+        pair.Apply(Isolated(ingress: false, egress: true), Allow(1, ["with a port"]) with { Direction = PolicyDirection.Egress, HasNamedPorts = true });
         Assert.Equal((true, false, true), (await pair.ReachesAsync(70), await pair.ReachesAsync(71), await pair.IsReachedAsync(80)));
 
         pair.Apply(Isolated(ingress: true, egress: true) with { IsClosed = true });

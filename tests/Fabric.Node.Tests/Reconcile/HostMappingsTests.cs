@@ -19,7 +19,7 @@ public sealed class HostMappingsTests
         ], 30080, [new(IpAddress.Parse("10.244.1.11"), 8080, EndpointUse.Cluster | EndpointUse.Local)]);
 
     private readonly HostMappings _mappings = new();
-    private ServiceState _services = ServiceState.Empty.With(ServiceScope.All, areRead: true);
+    private ServiceState _services = ServiceState.Empty.With(ServiceScope.All, hasSynced: true);
 
     [Fact]
     public void All_addresses_but_the_ClusterIP_map_to_the_portal_regardless_of_endpoint_changes()
@@ -33,7 +33,7 @@ public sealed class HostMappingsTests
             ], before.AsEnumerable());
         Assert.True(before == Serve(s_web with { Endpoints = [] }));
         Assert.True(before == Serve(s_web with { Id = 2, NodePort = 0, Addresses = s_web.Addresses[..1] }));
-        Assert.Null(_mappings.Update(s_bridge, _services.With(ServiceScope.Pods, areRead: true)));
+        Assert.Null(_mappings.Update(s_bridge, _services.With(ServiceScope.Pods, hasSynced: true)));
     }
 
     [Fact]

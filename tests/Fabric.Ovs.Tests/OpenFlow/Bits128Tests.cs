@@ -21,7 +21,7 @@ public sealed class Bits128Tests
             Assert.Equal(places == 128 ? 0 : left << places, (one << places).ToNumber());
             Assert.Equal(places == 128 ? 0 : left >> places, (one >> places).ToNumber());
             Assert.Equal(places == 128 ? UInt128.MaxValue : (UInt128.One << places) - 1, Bits128.Ones(places).ToNumber());
-            Assert.Equal((int)UInt128.PopCount(left), one.Count);
+            Assert.Equal((int)UInt128.PopCount(left), one.PopCount);
             Assert.Equal($"{left:x}", one.ToString());
         }
     }

@@ -33,13 +33,13 @@ public sealed class WireTests(OvsBridge bridge)
         };
         using var w = new WireWriter();
         MessageWriter.Hello(w, 1);
-        MessageWriter.Empty(w, MessageType.EchoRequest, 2);
+        MessageWriter.HeaderOnly(w, MessageType.EchoRequest, 2);
         MessageWriter.FeaturesRequest(w, 3);
         MessageWriter.FlowMod(w, FlowMod.Add(flow), 4);
         MessageWriter.FlowMod(w, FlowMod.ModifyStrict(flow), 5);
         MessageWriter.FlowMod(w, FlowMod.DeleteStrict(flow.Key), 6);
         MessageWriter.FlowMod(w, FlowMod.Delete(3, Match.Any.Ip(), 0xab, 0xff), 7);
-        MessageWriter.Empty(w, MessageType.BarrierRequest, 8);
+        MessageWriter.HeaderOnly(w, MessageType.BarrierRequest, 8);
         MessageWriter.Bundle(w, BundleControl.OpenRequest, 9, 9);
         MessageWriter.BundleAdd(w, 9, FlowMod.Add(flow), 10);
         MessageWriter.Bundle(w, BundleControl.CloseRequest, 9, 11);

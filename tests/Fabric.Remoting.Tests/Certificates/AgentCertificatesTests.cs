@@ -7,7 +7,7 @@ namespace Fabric.Remoting.Tests;
 
 public sealed class AgentCertificatesTests
 {
-    private static readonly CertificateTimes Times = new() { RefreshInterval = TimeSpan.FromHours(1) };
+    private static readonly CertificateTimings Times = new() { RefreshInterval = TimeSpan.FromHours(1) };
 
     private readonly MemoryClusterStore _store = new();
     private readonly FakeTimeProvider _time = new(new DateTimeOffset(2031, 5, 6, 7, 8, 9, TimeSpan.Zero));

@@ -185,7 +185,7 @@ public sealed class ClusterFormationTests
     [Fact]
     public void A_long_lease_does_not_keep_others_from_founding_a_cluster()
     {
-        Seated(9, new SlotRecord("b", "i", AddressB, 1, 4) { IsRenewedRarely = true });
+        Seated(9, new SlotRecord("b", "i", AddressB, 1, 4) { HasLongLease = true });
 
         Assert.Equal(new ClusterFormation.Step.FoundCluster(5), Decide("a"));
     }

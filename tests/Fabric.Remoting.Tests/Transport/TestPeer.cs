@@ -10,8 +10,8 @@ namespace Fabric.Remoting.Tests;
 internal static class TestPeer
 {
     public static Task<AgentCertificates> CertificatesAsync(
-        IClusterStore store, TimeProvider? time = null, string node = "node-1", CertificateTimes? times = null) =>
-        AgentCertificates.OpenAsync(new AuthorityLease(store), node, IPAddress.Loopback, times ?? new CertificateTimes(),
+        IClusterStore store, TimeProvider? time = null, string node = "node-1", CertificateTimings? times = null) =>
+        AgentCertificates.OpenAsync(new AuthorityLease(store), node, IPAddress.Loopback, times ?? new CertificateTimings(),
             time ?? TimeProvider.System, report: Assert.Fail, CancellationToken.None);
 
     public static TlsTransportSetup Setup(AgentCertificates certificates, TransportLimits? limits = null) =>

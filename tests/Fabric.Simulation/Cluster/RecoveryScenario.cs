@@ -209,7 +209,7 @@ internal sealed class RecoveryScenario
         var status when _joined.Find(m => !status.Members.Any(v => v.Uid == m.Uid && v.PodCidrs.SequenceEqual(m.PodCidrs))) is { } lost =>
             $"{lost.Spec.Name} is no member with its pod CIDRs",
         var status when !status.ClusterCidrs.Any(c => c.Range == AddedRange) => "the added range is missing",
-        { Networks: not [{ Holdings.Count: >= 2 }] } => "the virtual network or its blocks are missing",
+        { Networks: not [{ Allocations.Count: >= 2 }] } => "the virtual network or its blocks are missing",
         _ => machine.Agent.Core!.Readiness.Check() is { IsReady: false } readiness ? readiness.Reason : null,
     })).Where(node => node.Fault is not null).Select(node => $"on {node.Name}: {node.Fault}").FirstOrDefault();
 

@@ -67,13 +67,13 @@ internal sealed class JournalLedger(SimulationRun run)
                 _fixed.Add(block.Cidr.Network);
                 break;
             case PoolEvent.AddressAllocated taken:
-                Take(stream, taken.Address.ToString(), taken.Attachment, taken.EndedRest || _fixed.Contains(taken.Address), envelope.WallTime);
+                Take(stream, taken.Address.ToString(), taken.Attachment, taken.WasQuarantined || _fixed.Contains(taken.Address), envelope.WallTime);
                 break;
             case PoolEvent.AddressReleased back:
                 GiveBack(stream, back.Address.ToString(), back.Attachment, back.At);
                 break;
             case BridgeEvent.OfPortTaken taken:
-                Take(stream, taken.OfPort.ToString(), taken.Attachment, taken.EndedRest, envelope.WallTime);
+                Take(stream, taken.OfPort.ToString(), taken.Attachment, taken.WasQuarantined, envelope.WallTime);
                 break;
             case BridgeEvent.OfPortFreed back:
                 GiveBack(stream, back.OfPort.ToString(), back.Attachment, back.At);

@@ -61,7 +61,7 @@ public sealed class RefusedFlowTests
         node.Run.Loop.Run(() =>
         {
             var fold = node.Machine.Agent.Core!.Fold;
-            fold.SetSlice(fold.State.Services.Apply(1, new ServicesChanged("", [.. frontends], [], []) { Scope = ServiceScope.Pods, AreRead = true }));
+            fold.SetSlice(fold.State.Services.Apply(1, new ServicesChanged("", [.. frontends], [], []) { Scope = ServiceScope.Pods, HasSynced = true }));
             return Task.CompletedTask;
         });
 

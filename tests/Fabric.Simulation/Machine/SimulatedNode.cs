@@ -188,7 +188,7 @@ internal sealed class SimulatedNode : ICniExecutor
             return;
         // The cluster's part where there is none: it assigns the node's blocks, once, and confirms them after a boot.
         await services.GetRequiredService<PodCidrReconciler>().AdoptAsync(_machine.PodCidrs, CorrelationId.None, null);
-        Core!.Readiness.NeedsConfirmation = false;
+        Core!.Readiness.NeedsCidrConfirmation = false;
     }
 
     private void EndCalls()

@@ -25,7 +25,7 @@ internal sealed class TestNode
 
     /// <summary>Open vSwitch refuses the owner's flow of the table Forward.</summary>
     public void Refuse(PersistenceId owner) => Machine.Switch.Refuses = flow =>
-        flow.Table == (byte)PipelineTable.Forward && Cookie.TryRead(flow.Cookie, out var cookie) && (long)cookie.CauseSet == CookieCause.Of(owner).Id;
+        flow.Table == (byte)PipelineTable.Forward && Cookie.TryRead(flow.Cookie, out var cookie) && (long)cookie.OwnerId == CookieCause.Of(owner).Id;
 
     public Task<bool> StartAdd(AttachmentId attachment)
     {

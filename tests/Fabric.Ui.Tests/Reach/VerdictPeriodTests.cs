@@ -23,13 +23,13 @@ public sealed class VerdictPeriodTests
     [Fact]
     public void A_fault_with_an_unknown_start_creates_no_period()
     {
-        var periods = VerdictPeriod.Of(Answer(wasAnswered: true, Flip(10, false) with { WasBrief = true }), s_start.AddMinutes(60));
+        var periods = VerdictPeriod.Of(Answer(wasAnswered: true, Flip(10, false) with { WasTransient = true }), s_start.AddMinutes(60));
 
         Assert.Equal((0, 60, true), (Minutes(periods[0].From), Minutes(periods[0].To), Assert.Single(periods).IsReachable));
     }
 
     private static WhyResult Answer(bool wasAnswered, params WhyFlip[] flips) =>
-        new("", s_start, "before", wasAnswered, "now", flips is [.., var last] ? last.IsForBetter : wasAnswered, true, 5, [.. flips], []);
+        new("", s_start, "before", wasAnswered, "now", flips is [.., var last] ? last.IsRecovery : wasAnswered, true, 5, [.. flips], []);
 
     private static WhyFlip Flip(int minute, bool isForBetter) =>
         new(s_start.AddMinutes(minute), new NodeName("node-a"), minute, isForBetter, false, false, "", CauseChain.Empty, null, null);

@@ -17,7 +17,7 @@ public sealed partial class JournalCheck
     private readonly SqliteConnection _connection;
     private readonly JournalReader _reader;
     private readonly List<JournalFinding> _findings = [];
-    private readonly SortedSet<long> _states = [];
+    private readonly SortedSet<long> _stateSnapshotPositions = [];
 
     private JournalCheck(SqliteConnection connection)
     {
@@ -55,11 +55,11 @@ public sealed partial class JournalCheck
             pageCheck.GetAwaiter().GetResult();
         }
         return (rows._events,
-            [.. pages._findings.Concat(rows._findings).Select(f => f with { StateBefore = rows.StateBefore(f.Ordering) })]);
+            [.. pages._findings.Concat(rows._findings).Select(f => f with { StateBefore = rows.FindSnapshotBefore(f.Ordering) })]);
     }
 
-    private long? StateBefore(long? ordering) =>
-        _states.GetViewBetween(0, ordering - 1 ?? long.MaxValue) is { Count: > 0 } before ? before.Max : null;
+    private long? FindSnapshotBefore(long? ordering) =>
+        _stateSnapshotPositions.GetViewBetween(0, ordering - 1 ?? long.MaxValue) is { Count: > 0 } before ? before.Max : null;
 
     private void Report(string table, long? row, string description, PersistenceId? stream = null, long? sequenceNr = null, long? ordering = null) =>
         _findings.Add(new JournalFinding(table, row, ordering, stream, sequenceNr, description));
@@ -102,7 +102,7 @@ public sealed partial class JournalCheck
                         isState ? number : null);
                 }
                 else if (isState)
-                    _states.Add(number);
+                    _stateSnapshotPositions.Add(number);
             }
         });
     }

@@ -79,9 +79,9 @@ internal sealed class JournalRows
     }
 
     /// <summary>Whether a row of <see cref="HeadColumns"/> matches its checksum.</summary>
-    /// <param name="stream">The partial checksum of the stream's name.</param>
-    public bool IsHeadIntact(SqliteStatement row, uint stream) =>
-        (uint)row.Int64(4) == HeadChecksum(stream, row.Int64(0), ReadHeadCommit(row));
+    /// <param name="streamChecksum">The partial checksum of the stream's name.</param>
+    public bool IsHeadIntact(SqliteStatement row, uint streamChecksum) =>
+        (uint)row.Int64(4) == HeadChecksum(streamChecksum, row.Int64(0), ReadHeadCommit(row));
 
     public long SnapshotNr(long pid) => _snapshotNr.Bind(1, pid).Scalar() ?? 0;
 
@@ -149,14 +149,14 @@ internal sealed class JournalRows
     }
 
     /// <summary>Whether the event in the current row matches its checksum, without making an envelope of it.</summary>
-    /// <param name="stream">The partial checksum of the stream's name.</param>
+    /// <param name="streamChecksum">The partial checksum of the stream's name.</param>
     /// <returns>False also if the row can't be read as an event: <see cref="ReadUnverifiedEvent"/> says why.</returns>
-    public bool IsIntact(SqliteStatement row, uint stream)
+    public bool IsIntact(SqliteStatement row, uint streamChecksum)
     {
         try
         {
             var correlation = row.IsNull(9) ? CorrelationId.None.Value : row.Text(9, stackalloc char[64]);
-            return (uint)row.Int64(13) == EventEnvelope.ChecksumOf(stream, row.Int64(2), ReadCommit(row), new Hlc((ulong)row.Int64(6)),
+            return (uint)row.Int64(13) == EventEnvelope.ChecksumOf(streamChecksum, row.Int64(2), ReadCommit(row), new Hlc((ulong)row.Int64(6)),
                 row.Int64(7), ReadManifest(row), correlation, ReadCause(row), ReadObjectRef(row), row.Utf8(14));
         }
         catch (JsonException)

@@ -84,13 +84,13 @@ public sealed partial class SqliteNodeJournal
             cancellationToken.ThrowIfCancellationRequested();
             var e = reader.Rows.ReadEvent(events);
             if (e.Stream != stream || e.SequenceNr != previous + 1 && !(prunable >= e.SequenceNr - 1))
-                throw Missing(reader, stream, previous + 1, e.SequenceNr - 1);
+                throw MissingEventsError(reader, stream, previous + 1, e.SequenceNr - 1);
             previous = e.SequenceNr;
             prunable = 0;
             yield return e;
         }
         if (previous < head.LastSequenceNr && prunable < head.LastSequenceNr)
-            throw Missing(reader, stream, previous + 1, head.LastSequenceNr);
+            throw MissingEventsError(reader, stream, previous + 1, head.LastSequenceNr);
     }
 
     /// <inheritdoc/>
@@ -119,7 +119,7 @@ public sealed partial class SqliteNodeJournal
     public ValueTask<long?> ReadTextOrderingAsync(long id, CancellationToken cancellationToken) =>
         ReadInline(r => r.LastOrderingOf(id), cancellationToken);
 
-    private static JournalException Missing(JournalReader reader, PersistenceId stream, long first, long last) =>
+    private static JournalException MissingEventsError(JournalReader reader, PersistenceId stream, long first, long last) =>
         reader.Rows.Damaged($"{stream}: events {first} to {last} are missing");
 
     private ValueTask<T> ReadInline<T>(Func<JournalReader, T> read, CancellationToken cancellationToken)

@@ -4,7 +4,7 @@ namespace Fabric.Actors;
 public sealed partial class SqliteNodeJournal
 {
     private Action _beforeWriting = () => { };
-    private volatile string? _fault;
+    private volatile string? _diskFault;
     private int _activeReads;
 
     /// <summary>Like <see cref="Open"/>, but also succeeds on an unwritable disk, so that the node can run from the existing events.</summary>
@@ -25,7 +25,7 @@ public sealed partial class SqliteNodeJournal
         catch (Exception e) when (IsDiskFault(e) && new FileInfo(journal._path) is { Exists: true, Length: > 0 })
         {
             journal._readers.Open();
-            journal._fault = e.Message;
+            journal._diskFault = e.Message;
         }
         return journal;
     }
@@ -35,21 +35,21 @@ public sealed partial class SqliteNodeJournal
     {
         lock (_gate)
         {
-            if (_fault is null || Volatile.Read(ref _disposed) != 0)
-                return _fault;
+            if (_diskFault is null || Volatile.Read(ref _disposed) != 0)
+                return _diskFault;
             // On an unwritable disk, readers open the file as immutable or exclusive. Neither allows a writer, so active reads must finish first.
             if (_activeReads > 0)
-                return _fault;
+                return _diskFault;
             _readers.CloseIdle();
             try
             {
                 _beforeWriting();
                 StartWriter(JournalFile.OpenWriter(_path));
-                return _fault = null;
+                return _diskFault = null;
             }
             catch (Exception e) when (IsDiskFault(e))
             {
-                return _fault = e.Message;
+                return _diskFault = e.Message;
             }
         }
     }
@@ -57,11 +57,11 @@ public sealed partial class SqliteNodeJournal
     /// <summary>If the writer is not open yet, keeps it from opening until <see cref="EndReading"/> and returns true.</summary>
     private bool BeginReading()
     {
-        if (_fault is null)
+        if (_diskFault is null)
             return false;
         lock (_gate)
         {
-            if (_fault is null)
+            if (_diskFault is null)
                 return false;
             _activeReads++;
             return true;

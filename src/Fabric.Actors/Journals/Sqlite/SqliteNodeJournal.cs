@@ -20,7 +20,7 @@ public sealed partial class SqliteNodeJournal : INodeJournal
 
     private SqliteNodeJournal(string path) => (_path, _readers) = (path, new JournalReaderPool(path));
 
-    public bool IsReadOnly => _writes is null && _fault is null;
+    public bool IsReadOnly => _writes is null && _diskFault is null;
 
     public long LastOrdering => _writes?.Writer.LastOrdering ?? Read(r => r.LastOrdering);
 
@@ -55,7 +55,7 @@ public sealed partial class SqliteNodeJournal : INodeJournal
     public ValueTask<AppendOutcome> AppendAsync(Append append, CancellationToken cancellationToken)
     {
         AppendRules.Check(append);
-        if (_fault is not null && TryStartWriter() is { } fault)
+        if (_diskFault is not null && TryStartWriter() is { } fault)
             return ValueTask.FromResult<AppendOutcome>(new AppendOutcome.Unknown(fault));
         var writer = Writer();
         // After this line the token is ignored. The caller gets the append's outcome, because a late answer is better than an unknown one.
@@ -81,7 +81,7 @@ public sealed partial class SqliteNodeJournal : INodeJournal
 
     public ChannelReader<ImmutableArray<EventEnvelope>> Follow(CancellationToken cancellationToken = default)
     {
-        if (_fault is null)
+        if (_diskFault is null)
             _ = Writer();
         return _feed.Follow(cancellationToken);
     }
@@ -106,7 +106,7 @@ public sealed partial class SqliteNodeJournal : INodeJournal
     private JournalWriteQueue Writer()
     {
         ObjectDisposedException.ThrowIf(Volatile.Read(ref _disposed) != 0, this);
-        if (_fault is not null && TryStartWriter() is { } fault)
+        if (_diskFault is not null && TryStartWriter() is { } fault)
             throw new JournalException($"write {_path}", fault, isTransient: true) { IsDiskFault = true, File = _path };
         return _writes ?? throw new InvalidOperationException($"{_path} was opened for reading only");
     }

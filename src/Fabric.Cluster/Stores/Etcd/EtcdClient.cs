@@ -111,11 +111,11 @@ internal sealed class EtcdClient : IDisposable
             catch (EtcdException e)
             {
                 if (e.Fault != EtcdFault.Member)
-                    throw e.WithEarlier(earlier);
+                    throw e.WithEarlierFailures(earlier);
                 FailOver(endpoint);
                 MemberFailed?.Invoke(endpoint);
                 if (attempt >= attempts || callTimeout.IsCancellationRequested || isWrite && !e.IsKnownNotApplied)
-                    throw e.WithEarlier(earlier);
+                    throw e.WithEarlierFailures(earlier);
                 earlier.Add(e);
             }
         }

@@ -15,7 +15,7 @@ internal sealed class EtcdException(EtcdEndpoint endpoint, string message, EtcdF
     public bool IsKnownNotApplied { get; } = isKnownNotApplied;
 
     /// <summary>Adds the failures of earlier attempts to the message.</summary>
-    public EtcdException WithEarlier(IReadOnlyCollection<EtcdException> earlier) => earlier.Count == 0
+    public EtcdException WithEarlierFailures(IReadOnlyCollection<EtcdException> earlier) => earlier.Count == 0
         ? this
         : new EtcdException(Endpoint, $"{Detail}; before that {string.Join("; ", earlier.Select(e => e.Message).Distinct())}", Fault,
             IsKnownNotApplied, this);

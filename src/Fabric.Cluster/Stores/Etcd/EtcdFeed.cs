@@ -108,7 +108,7 @@ internal sealed class EtcdFeed(EtcdClient client, TimeProvider time, ByteString 
         (_request, _member, _restartReason) = (request, member, null);
         try
         {
-            using var watch = await client.WatchAsync(member, Request(), request.Token);
+            using var watch = await client.WatchAsync(member, CreateWatchRequest(), request.Token);
             while (await watch.NextAsync(request.Token) is { } response)
             {
                 Dispatch(member, response);
@@ -128,7 +128,7 @@ internal sealed class EtcdFeed(EtcdClient client, TimeProvider time, ByteString 
         }
     }
 
-    private WatchCreateRequest Request()
+    private WatchCreateRequest CreateWatchRequest()
     {
         var create = new WatchCreateRequest { Key = key, RangeEnd = rangeEnd, StartRevision = NextRevision };
         if (!failsOnInterruption)

@@ -113,7 +113,7 @@ internal sealed class EtcdLeases(EtcdClient client, EtcdKeys keys, EtcdWatches w
             if (changes is not { } received)
                 throw new JournalException($"watch leases {prefix}", "the watch can't resume, because etcd was compacted or restored", isTransient: true);
             if (!received.IsEmpty)
-                return [.. received.Select(Change)];
+                return [.. received.Select(ToLeaseChange)];
         }
     }
 
@@ -127,7 +127,7 @@ internal sealed class EtcdLeases(EtcdClient client, EtcdKeys keys, EtcdWatches w
         return response.Kvs.Count > 0;
     }
 
-    private LeaseChange Change(Event e)
+    private LeaseChange ToLeaseChange(Event e)
     {
         var name = keys.LeaseName(e.Kv.Key);
         return new LeaseChange(name, e.Type == Event.Types.EventType.Delete ? null : EtcdRecords.DecodeLease(name, e.Kv));

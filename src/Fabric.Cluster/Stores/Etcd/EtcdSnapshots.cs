@@ -21,7 +21,7 @@ internal sealed class EtcdSnapshots(EtcdClient client, EtcdKeys keys, EtcdHeads 
             if ((await heads.ReadAsync(stream, cancellationToken)).Head.Snapshot is not { } stored)
                 return null;
             if (stored == missing)
-                throw Damaged(stream, $"the snapshot at {stored.SequenceNr}, to which its head refers, is incomplete");
+                throw DamagedSnapshotError(stream, $"the snapshot at {stored.SequenceNr}, to which its head refers, is incomplete");
             if (await ReadPartsAsync(stream, stored, cancellationToken) is not { } payload)
             {
                 // Either two newer snapshots have followed meanwhile, or this one is lost. Reading the head again tells which.
@@ -31,7 +31,7 @@ internal sealed class EtcdSnapshots(EtcdClient client, EtcdKeys keys, EtcdHeads 
             var snapshot = new Snapshot(stream, stored.SequenceNr, stored.Manifest, new Hlc(stored.Hlc), payload);
             return JournalRows.SnapshotChecksum(snapshot) == stored.Crc32C
                 ? snapshot
-                : throw Damaged(stream, $"the snapshot at {stored.SequenceNr} does not match its checksum");
+                : throw DamagedSnapshotError(stream, $"the snapshot at {stored.SequenceNr} does not match its checksum");
         }
     }
 
@@ -58,7 +58,7 @@ internal sealed class EtcdSnapshots(EtcdClient client, EtcdKeys keys, EtcdHeads 
     {
         var stream = snapshot.Stream;
         var current = await heads.ReadAsync(stream, cancellationToken);
-        var reference = Reference(snapshot);
+        var reference = CreateReference(snapshot);
         var isWritten = false;
         for (var attempt = 0; attempt < EtcdHeads.MaxAttempts; attempt++)
         {
@@ -89,7 +89,7 @@ internal sealed class EtcdSnapshots(EtcdClient client, EtcdKeys keys, EtcdHeads 
         var current = await heads.ReadAsync(stream, cancellationToken);
         if (!replacement.Expects(current.Head.ToStreamHead(stream)))
             return false;
-        var reference = Reference(snapshot);
+        var reference = CreateReference(snapshot);
         await WritePartsAsync(snapshot, reference, cancellationToken);
         var updated = EtcdRecords.Advance(EtcdHead.Empty, stream, last, replacement.Commit) with { Pruned = last, Snapshot = reference };
         // Watches receive only commits, so an empty one wakes them.
@@ -134,13 +134,13 @@ internal sealed class EtcdSnapshots(EtcdClient client, EtcdKeys keys, EtcdHeads 
     private Task<TxnResponse> DeleteAsync(ByteString from, ByteString end, CancellationToken cancellationToken) => client.TxnAsync(
         new TxnRequest { Success = { EtcdRequests.Delete(from, end) } }, cancellationToken);
 
-    private static EtcdSnapshotRef Reference(Snapshot snapshot)
+    private static EtcdSnapshotRef CreateReference(Snapshot snapshot)
     {
         var digest = Convert.ToHexStringLower(SHA256.HashData(snapshot.Payload.Span).AsSpan(0, DigestBytes));
         var parts = Math.Max(1, (snapshot.Payload.Length + PartBytes - 1) / PartBytes);
         return new EtcdSnapshotRef(snapshot.SequenceNr, snapshot.Manifest, snapshot.Hlc.Bits, JournalRows.SnapshotChecksum(snapshot), digest, parts);
     }
 
-    private static JournalException Damaged(PersistenceId stream, string message) =>
+    private static JournalException DamagedSnapshotError(PersistenceId stream, string message) =>
         new($"read snapshot of {stream}", message, isTransient: false) { IsIncomplete = true };
 }

@@ -4,8 +4,8 @@ using Grpc.Core;
 namespace Fabric.Cluster;
 
 /// <summary>An open watch stream to one member. Disposing cancels it.</summary>
-/// <param name="failure">Translates the error of a stream that ends unexpectedly.</param>
-internal sealed class EtcdWatchCall(AsyncDuplexStreamingCall<WatchRequest, WatchResponse> call, Func<RpcException, EtcdException> failure)
+/// <param name="translateError">Translates the error of a stream that ends unexpectedly.</param>
+internal sealed class EtcdWatchCall(AsyncDuplexStreamingCall<WatchRequest, WatchResponse> call, Func<RpcException, EtcdException> translateError)
     : IDisposable
 {
     /// <returns>The next message; null if the member has ended the watch.</returns>
@@ -19,7 +19,7 @@ internal sealed class EtcdWatchCall(AsyncDuplexStreamingCall<WatchRequest, Watch
         catch (RpcException e)
         {
             cancellationToken.ThrowIfCancellationRequested();
-            throw failure(e);
+            throw translateError(e);
         }
     }
 

@@ -229,7 +229,7 @@ internal sealed class JournalFeed(IKubernetesApi api, ObjectQuery journals, Time
     {
         switch (change)
         {
-            case WatchEvent<JournalObject>.Put { Object: var journal }:
+            case WatchEvent<JournalObject>.Upserted { Object: var journal }:
                 Deliver(journal);
                 AdvanceTo(journal.Metadata.ResourceVersion);
                 break;

@@ -18,7 +18,7 @@ internal sealed class JournalNames(string ns, string cluster)
     public const string StreamLabel = "fabric.cni.dev/journal";
 
     /// <summary>Holds the previous resourceVersion, in a write that only serves to bump the journal's resourceVersion.</summary>
-    public const string MovedFromAnnotation = "fabric.cni.dev/moved-from";
+    public const string PreviousVersionAnnotation = "fabric.cni.dev/moved-from";
 
     private const int ReadableChars = 42;
     private const int NameHashBytes = 10;
@@ -29,7 +29,7 @@ internal sealed class JournalNames(string ns, string cluster)
     public string Cluster => cluster;
 
     /// <summary>The Journal object's name. It has at most 63 characters, so that it is also a valid label value.</summary>
-    public string Journal(PersistenceId stream) => Name($"{cluster}-{stream.Value}", $"{cluster}\0{stream.Value}");
+    public string Journal(PersistenceId stream) => ObjectName($"{cluster}-{stream.Value}", $"{cluster}\0{stream.Value}");
 
     public string Segment(PersistenceId stream, SegmentRef segment) =>
         string.Create(CultureInfo.InvariantCulture, $"{Journal(stream)}.{segment.First}.{segment.Digest}");
@@ -65,7 +65,7 @@ internal sealed class JournalNames(string ns, string cluster)
             ? text
             : $"hash-{Hash(text, NameHashBytes)}";
 
-    public static string Name(string readable, string real)
+    public static string ObjectName(string readable, string fullName)
     {
         var text = new StringBuilder();
         foreach (var c in readable)
@@ -79,7 +79,7 @@ internal sealed class JournalNames(string ns, string cluster)
         }
         while (text.Length > 0 && text[^1] == '-')
             text.Length--;
-        return text.Length == 0 ? Hash(real, NameHashBytes) : text.Append('-').Append(Hash(real, NameHashBytes)).ToString();
+        return text.Length == 0 ? Hash(fullName, NameHashBytes) : text.Append('-').Append(Hash(fullName, NameHashBytes)).ToString();
     }
 
     /// <summary>The digest of a part's whole content, including the journal version that it was written for. So different parts never share a name.</summary>

@@ -79,7 +79,7 @@ internal sealed class JournalPartStore(IKubernetesApi api, JournalNames names)
         [
             .. pieces.Select((piece, i) =>
             {
-                var (text, base64) = JournalRecords.Text(piece.Span);
+                var (text, base64) = JournalRecords.EncodePayload(piece.Span);
                 return new JournalSnapshotSpec(JournalSpec.CurrentFormat, names.Cluster, snapshot.Stream.Value, snapshot.SequenceNr, journalVersion, i,
                     pieces.Length, text, base64);
             }),

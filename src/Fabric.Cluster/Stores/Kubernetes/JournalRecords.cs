@@ -83,7 +83,7 @@ internal static class JournalRecords
     }
 
     /// <summary>Encodes bytes as readable text. Uses base64 if they are not UTF-8, or if they are large and base64 is shorter.</summary>
-    public static (string? Text, string? Base64) Text(ReadOnlySpan<byte> bytes) =>
+    public static (string? Text, string? Base64) EncodePayload(ReadOnlySpan<byte> bytes) =>
         Utf8.IsValid(bytes) && (bytes.Length <= AlwaysTextBytes || EscapedBytes(bytes) <= (bytes.Length + 2L) / 3 * 4)
             ? (Encoding.UTF8.GetString(bytes), null)
             : (null, Convert.ToBase64String(bytes));
@@ -124,7 +124,7 @@ internal static class JournalRecords
 
     private static StoredEvent ToStored(EventEnvelope e)
     {
-        var (text, base64) = Text(e.Payload.Span);
+        var (text, base64) = EncodePayload(e.Payload.Span);
         return new StoredEvent(e.Hlc.ToString(), e.WallTime.ToUnixTimeMilliseconds(), e.Manifest, e.Crc32C,
             e.Correlation == CorrelationId.None ? null : e.Correlation.Value,
             StoredReferences.EncodeCause(e.Causation), StoredReferences.EncodeObjectRef(e.ObjectRef), text, base64);

@@ -82,7 +82,7 @@ internal sealed class KubernetesJournals(IKubernetesApi api, JournalNames names,
             if (latest.Version == cached.Version)
                 throw;
             // Skip Previous: it may refer to a large snapshot whose parts are not uploaded yet, and the retry refers to it again.
-            DropUnused(stream, cached.Version, PartsOnlyIn(stream, updated with { Previous = null }, latest.Head), latest,
+            ScheduleCleanup(stream, cached.Version, PartsOnlyIn(stream, updated with { Previous = null }, latest.Head), latest,
                 maySweep: !IsLarge(latest.Head));
             return (false, latest);
         }
@@ -91,7 +91,7 @@ internal sealed class KubernetesJournals(IKubernetesApi api, JournalNames names,
             RecordFailedWrite(stream, cached.Version);
             throw;
         }
-        DropUnused(stream, cached.Version, PartsOnlyIn(stream, cached.Head, updated), latest,
+        ScheduleCleanup(stream, cached.Version, PartsOnlyIn(stream, cached.Head, updated), latest,
             maySweep: updated.Last == cached.Head.Last || !IsLarge(updated));
         return (true, latest);
     }
@@ -108,7 +108,7 @@ internal sealed class KubernetesJournals(IKubernetesApi api, JournalNames names,
             return false;
         // A PUT that changes nothing gets no new version, so an annotation changes.
         var annotations = (cached.Metadata.Annotations ?? ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal))
-            .SetItem(JournalNames.MovedFromAnnotation, cached.Version);
+            .SetItem(JournalNames.PreviousVersionAnnotation, cached.Version);
         var touched = cached with { Metadata = cached.Metadata with { Annotations = annotations } };
         await UpdateAsync(stream, touched, cached.Head, cancellationToken);
         return true;
@@ -145,17 +145,17 @@ internal sealed class KubernetesJournals(IKubernetesApi api, JournalNames names,
         [.. names.Parts(stream, head).Except(names.Parts(stream, other))];
 
     /// <summary>Deletes unreferenced parts in the background, and sweeps if there may be other orphans.</summary>
-    /// <param name="after">The newest version of the journal that a writer of these parts can have known.</param>
-    private void DropUnused(
-        PersistenceId stream, string after, ImmutableArray<(bool IsSegment, string Name)> unused, CachedJournal latest, bool maySweep)
+    /// <param name="writerVersion">The newest version of the journal that a writer of these parts can have known.</param>
+    private void ScheduleCleanup(
+        PersistenceId stream, string writerVersion, ImmutableArray<(bool IsSegment, string Name)> unused, CachedJournal latest, bool maySweep)
     {
-        var hasNewVersion = latest.Version != after;
+        var hasNewVersion = latest.Version != writerVersion;
         var sweeps = maySweep && !_swept.Contains(stream) && hasNewVersion && latest.Exists;
         if (hasNewVersion && (sweeps || !unused.IsEmpty))
-            loop.RunInBackground(token => DropAsync(stream, unused, sweeps, token), KubernetesClusterStore.CallTimeout);
+            loop.RunInBackground(token => CleanUpAsync(stream, unused, sweeps, token), KubernetesClusterStore.CallTimeout);
     }
 
-    private async Task DropAsync(
+    private async Task CleanUpAsync(
         PersistenceId stream, ImmutableArray<(bool IsSegment, string Name)> unused, bool sweeps, CancellationToken cancellationToken)
     {
         try

@@ -20,9 +20,9 @@ internal sealed class KubernetesLeaseCodec(JournalNames names)
     private const string EncodingKey = "fabric.cni.dev/value-encoding";
     private const string Base64 = "base64";
     private const string DurationKey = "fabric.cni.dev/duration-ms";
-    private const string AfterKey = "fabric.cni.dev/after";
+    private const string PreviousVersionKey = "fabric.cni.dev/after";
 
-    public string ObjectName(string lease) => JournalNames.Name($"{names.Cluster}-{lease}", $"{names.Cluster}\0lease\0{lease}");
+    public string ObjectName(string lease) => JournalNames.ObjectName($"{names.Cluster}-{lease}", $"{names.Cluster}\0lease\0{lease}");
 
     /// <summary>Selects the leases whose names have the prefix's first segment (their family), or all leases for an empty prefix.</summary>
     public ObjectQuery Query(string prefix) => names.Journals with
@@ -32,13 +32,13 @@ internal sealed class KubernetesLeaseCodec(JournalNames names)
 
     public LeaseObject Encode(string lease, ReadOnlyMemory<byte> value, TimeSpan duration, long expectedVersion, DateTimeOffset now)
     {
-        var (text, base64) = JournalRecords.Text(value.Span);
+        var (text, base64) = JournalRecords.EncodePayload(value.Span);
         var annotations = ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal)
             .Add(NameKey, lease)
             .Add(ValueKey, text ?? base64!)
             .Add(EncodingKey, text is null ? Base64 : "text")
             .Add(DurationKey, ((long)duration.TotalMilliseconds).ToString(CultureInfo.InvariantCulture))
-            .Add(AfterKey, expectedVersion.ToString(CultureInfo.InvariantCulture));
+            .Add(PreviousVersionKey, expectedVersion.ToString(CultureInfo.InvariantCulture));
         var metadata = new ObjectMeta(ObjectName(lease), names.Namespace,
             ResourceVersion: expectedVersion == 0 ? null : expectedVersion.ToString(CultureInfo.InvariantCulture),
             Labels: names.Labels.Add(FamilyLabel, JournalNames.LabelValue(Family(lease))), Annotations: annotations);
@@ -59,7 +59,7 @@ internal sealed class KubernetesLeaseCodec(JournalNames names)
         return new Lease(name, Version(stored), duration, Value(annotations))
         {
             // The resourceVersion can't indicate a renewal, because it also changes when another client annotates the object.
-            Renewal = JournalFeed.ParseVersion(annotations.GetValueOrDefault(AfterKey)),
+            Renewal = JournalFeed.ParseVersion(annotations.GetValueOrDefault(PreviousVersionKey)),
         };
     }
 

@@ -20,7 +20,7 @@ internal sealed class KubernetesLeaseStore(IKubernetesApi api, JournalNames name
 
     private const int LeasesPerPage = 500;
 
-    private readonly KubernetesLeaseCodec _leases = new(names);
+    private readonly KubernetesLeaseCodec _codec = new(names);
     private readonly List<KubernetesLeaseWatch> _watches = [];
 
     /// <summary>Completes once all watches have ended.</summary>
@@ -31,7 +31,7 @@ internal sealed class KubernetesLeaseStore(IKubernetesApi api, JournalNames name
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(duration, TimeSpan.Zero);
-        var lease = _leases.Encode(name, value, duration, expectedVersion, time.GetUtcNow());
+        var lease = _codec.Encode(name, value, duration, expectedVersion, time.GetUtcNow());
         // This is a patch, because a PUT would create a Lease that no longer exists (coordination.k8s.io, AllowCreateOnUpdate). A patch that names a
         // resourceVersion takes effect only on that version.
         return await WriteLeaseAsync(name, expectedVersion, async token => KubernetesLeaseCodec.Version(expectedVersion == 0
@@ -49,7 +49,7 @@ internal sealed class KubernetesLeaseStore(IKubernetesApi api, JournalNames name
         var preconditions = new DeletePreconditions(ResourceVersion: expectedVersion.ToString(CultureInfo.InvariantCulture));
         return await WriteLeaseAsync(name, expectedVersion, async token =>
             // A caller that expects version 0 expects no lease.
-            await api.DeleteAsync(LeaseObject.Resource, names.Namespace, _leases.ObjectName(name), preconditions, token) || expectedVersion == 0
+            await api.DeleteAsync(LeaseObject.Resource, names.Namespace, _codec.ObjectName(name), preconditions, token) || expectedVersion == 0
                 ? expectedVersion + 1
                 : null, cancellationToken);
     }
@@ -127,7 +127,7 @@ internal sealed class KubernetesLeaseStore(IKubernetesApi api, JournalNames name
         try
         {
             return KubernetesLeaseCodec.Decode(
-                await api.GetAsync(LeaseObject.Resource, names.Namespace, _leases.ObjectName(name), cancellationToken));
+                await api.GetAsync(LeaseObject.Resource, names.Namespace, _codec.ObjectName(name), cancellationToken));
         }
         catch (KubernetesException e) when (e.Fault == ApiFault.NotFound)
         {
@@ -141,7 +141,7 @@ internal sealed class KubernetesLeaseStore(IKubernetesApi api, JournalNames name
         string? next = null;
         while (true)
         {
-            var page = await api.ListAsync(LeaseObject.Resource, _leases.Query(prefix), LeasesPerPage, next, null, cancellationToken);
+            var page = await api.ListAsync(LeaseObject.Resource, _codec.Query(prefix), LeasesPerPage, next, null, cancellationToken);
             leases.AddRange(page.Items.Select(KubernetesLeaseCodec.Decode).OfType<Lease>()
                 .Where(l => l.Name.StartsWith(prefix, StringComparison.Ordinal)));
             next = page.Continue;
@@ -154,7 +154,7 @@ internal sealed class KubernetesLeaseStore(IKubernetesApi api, JournalNames name
         string prefix, CancellationToken cancellationToken)
     {
         var (leases, version) = await ListLeasesAsync(prefix, cancellationToken);
-        var watch = new KubernetesLeaseWatch(api, _leases.Query(prefix), prefix, version);
+        var watch = new KubernetesLeaseWatch(api, _codec.Query(prefix), prefix, version);
         watch.Begin(loop.Lifetime);
         _watches.Add(watch);
         return (leases, watch);

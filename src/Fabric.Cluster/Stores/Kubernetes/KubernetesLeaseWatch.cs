@@ -90,7 +90,7 @@ internal sealed class KubernetesLeaseWatch(IKubernetesApi api, ObjectQuery query
         }
         var (stored, isGone) = change is WatchEvent<LeaseObject>.Deleted gone
             ? (gone.Object, true)
-            : (((WatchEvent<LeaseObject>.Put)change).Object, false);
+            : (((WatchEvent<LeaseObject>.Upserted)change).Object, false);
         _version = stored.Metadata.ResourceVersion ?? _version;
         if (KubernetesLeaseCodec.Decode(stored) is not { } lease || !lease.Name.StartsWith(prefix, StringComparison.Ordinal))
             return;

@@ -23,7 +23,7 @@ internal sealed class KubernetesSnapshots(KubernetesJournals journals, JournalPa
             if ((await journals.ReadAsync(stream, cancellationToken)).Head.Snapshot is not { } stored)
                 return null;
             if (stored == missing)
-                throw Damaged(stream, $"the snapshot at {stored.SequenceNr}, to which its journal refers, is incomplete");
+                throw DamagedSnapshotError(stream, $"the snapshot at {stored.SequenceNr}, to which its journal refers, is incomplete");
             if (await parts.ReadSnapshotAsync(stream, stored, cancellationToken) is not { } payload)
             {
                 // Either two newer snapshots have followed meanwhile, or this one is lost. Reading the journal again tells which.
@@ -33,7 +33,7 @@ internal sealed class KubernetesSnapshots(KubernetesJournals journals, JournalPa
             var snapshot = new Snapshot(stream, stored.SequenceNr, stored.Manifest, Hlc.Parse(stored.Hlc), payload);
             return JournalRows.SnapshotChecksum(snapshot) == stored.Crc32C
                 ? snapshot
-                : throw Damaged(stream, $"the snapshot at {stored.SequenceNr} does not match its checksum");
+                : throw DamagedSnapshotError(stream, $"the snapshot at {stored.SequenceNr} does not match its checksum");
         }
     }
 
@@ -137,6 +137,6 @@ internal sealed class KubernetesSnapshots(KubernetesJournals journals, JournalPa
     private static JournalException TooManyConflicts(PersistenceId stream) =>
         new($"save snapshot of {stream}", $"it conflicted with other writers {KubernetesJournals.MaxAttempts} times", isTransient: true);
 
-    private static JournalException Damaged(PersistenceId stream, string message) =>
+    private static JournalException DamagedSnapshotError(PersistenceId stream, string message) =>
         new($"read snapshot of {stream}", message, isTransient: false) { IsIncomplete = true };
 }

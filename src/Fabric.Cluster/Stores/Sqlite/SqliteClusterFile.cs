@@ -31,7 +31,7 @@ internal static class SqliteClusterFile
             path, path, SqliteNative.OpenReadWrite | SqliteNative.OpenCreate, deadline);
         try
         {
-            EnterWal(connection);
+            EnableWal(connection);
             connection.Execute("PRAGMA synchronous = FULL");
             StreamTables.CreateIfNew(connection, ApplicationId, Version, LeaseTables);
             CheckFormat(connection);
@@ -45,7 +45,7 @@ internal static class SqliteClusterFile
     }
 
     // SQLite does not wait for another connection that is switching the same new file to WAL; it says busy at once.
-    private static void EnterWal(SqliteConnection connection)
+    private static void EnableWal(SqliteConnection connection)
     {
         for (var attempt = 1; ; attempt++)
         {

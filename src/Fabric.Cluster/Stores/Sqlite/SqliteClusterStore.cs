@@ -72,7 +72,7 @@ public sealed class SqliteClusterStore : IClusterStore
         while (true)
         {
             var from = fromSequenceNr;
-            var events = await Read(s => s.Streams.Events(stream, from), cancellationToken);
+            var events = await Read(s => s.Streams.ReadEvents(stream, from), cancellationToken);
             foreach (var e in events)
             {
                 cancellationToken.ThrowIfCancellationRequested();
@@ -94,7 +94,7 @@ public sealed class SqliteClusterStore : IClusterStore
             var seen = _changed.Count;
             var from = next;
             // The head is read first, so that an append by another process in between never looks like a gap.
-            var (head, events) = await Read(s => (s.Rows.ReadHead(stream), s.Streams.Events(stream, from)), cancellationToken);
+            var (head, events) = await Read(s => (s.Rows.ReadHead(stream), s.Streams.ReadEvents(stream, from)), cancellationToken);
             await rollback.CheckAsync(head, next, cancellationToken);
             var available = events.Count > 0 ? events[0].SequenceNr : head.LastSequenceNr + 1;
             if (available > next)

@@ -8,11 +8,11 @@ internal sealed class SqliteStreamTables(SqliteConnection connection, JournalRow
 {
     public const int EventsPerRead = 500;
 
-    private readonly SqliteStatement _newHead = connection.Prepare("""
+    private readonly SqliteStatement _insertHead = connection.Prepare("""
         INSERT INTO head(last_sequence_nr, writer, incarnation, counter, crc32c, pid) VALUES(?1, ?2, ?3, ?4, ?5, ?6)
         """);
 
-    private readonly SqliteStatement _moveHead = connection.Prepare("""
+    private readonly SqliteStatement _updateHead = connection.Prepare("""
         UPDATE head SET last_sequence_nr = ?1, writer = ?2, incarnation = ?3, counter = ?4, crc32c = ?5 WHERE pid = ?6
         """);
 
@@ -33,7 +33,7 @@ internal sealed class SqliteStreamTables(SqliteConnection connection, JournalRow
 
     private readonly SqliteStatement _prune = connection.Prepare("DELETE FROM event WHERE pid = ?1 AND sequence_nr <= ?2");
 
-    public List<EventEnvelope> Events(PersistenceId stream, long fromSequenceNr)
+    public List<EventEnvelope> ReadEvents(PersistenceId stream, long fromSequenceNr)
     {
         var events = new List<EventEnvelope>();
         if (rows.Streams.Find(stream.Value) is not { } pid)
@@ -86,7 +86,7 @@ internal sealed class SqliteStreamTables(SqliteConnection connection, JournalRow
         var writer = rows.Writers.Intern(commit.Writer);
         foreach (var e in append.Events)
             Insert(e, pid, writer);
-        MoveHead(head, append.LastSequenceNr, commit);
+        UpdateHead(head, append.LastSequenceNr, commit);
         return new AppendOutcome.Appended(
             new StreamHead(append.Stream, append.LastSequenceNr, commit, head.SnapshotSequenceNr), 0);
     }
@@ -97,11 +97,11 @@ internal sealed class SqliteStreamTables(SqliteConnection connection, JournalRow
         var head = rows.ReadHead(snapshot.Stream);
         if (!replacement.Expects(head))
             return false;
-        MoveHead(head, snapshot.SequenceNr, replacement.Commit);
+        UpdateHead(head, snapshot.SequenceNr, replacement.Commit);
         return SaveSnapshot(snapshot) && Prune(snapshot.Stream, snapshot.SequenceNr);
     }
 
-    private void MoveHead(StreamHead head, long last, CommitId commit) => (head.LastCommitId is null ? _newHead : _moveHead)
+    private void UpdateHead(StreamHead head, long last, CommitId commit) => (head.LastCommitId is null ? _insertHead : _updateHead)
         .Bind(1, last).Bind(2, rows.Writers.Intern(commit.Writer)).Bind(3, commit.Incarnation).Bind(4, commit.Counter)
         .Bind(5, JournalRows.HeadChecksum(head.Stream.Value, last, commit))
         .Bind(6, rows.Streams.Intern(head.Stream.Value))

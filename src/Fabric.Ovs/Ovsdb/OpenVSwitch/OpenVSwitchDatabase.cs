@@ -90,7 +90,7 @@ public sealed class OpenVSwitchDatabase : IAsyncDisposable
             {
                 var rows = snapshot[InterfaceRow.Table];
                 if (!rows.TryGetValue(uuid, out var found))
-                    (uuid, found) = Find(rows, interfaceName);
+                    (uuid, found) = FindByName(rows, interfaceName);
                 return found is not null && (found["ofport"].Count > 0 || found["error"].Text is { Length: > 0 })
                     ? found
                     : null;
@@ -134,7 +134,7 @@ public sealed class OpenVSwitchDatabase : IAsyncDisposable
     {
         foreach (var name in ports)
         {
-            var (port, row) = Find(Monitor.Snapshot[PortRow.Table], name);
+            var (port, row) = FindByName(Monitor.Snapshot[PortRow.Table], name);
             if (row is null)
                 continue;
             var config = await CommitAsync(OpenVSwitchTransactions.RemovePort(bridge, port), cancellation)
@@ -150,7 +150,7 @@ public sealed class OpenVSwitchDatabase : IAsyncDisposable
         await Client.DisposeAsync().ConfigureAwait(false);
     }
 
-    private static (Guid Uuid, OvsdbRow? Row) Find(ImmutableSortedDictionary<Guid, OvsdbRow> rows, string name)
+    private static (Guid Uuid, OvsdbRow? Row) FindByName(ImmutableSortedDictionary<Guid, OvsdbRow> rows, string name)
     {
         foreach (var (uuid, row) in rows)
         {

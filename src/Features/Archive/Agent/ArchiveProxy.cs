@@ -18,7 +18,7 @@ internal sealed class ArchiveProxy(ServerConnection server, Uploader uploader, N
         new(ArchiveRoutes.Segments, ForwardAsync, "node", "since", "until"),
         new(ArchiveRoutes.Index, ForwardAsync, "prefix", "since", "until"),
         new(ArchiveRoutes.Segment, ForwardAsync, "key") { ContentType = "application/octet-stream" },
-        new(ArchiveRoutes.Horizon, ServeHorizonAsync, "since"),
+        new(ArchiveRoutes.HistoryStart, ServeHistoryStartAsync, "since"),
     ];
 
     private async Task ForwardAsync(AdminRequest request)
@@ -39,16 +39,16 @@ internal sealed class ArchiveProxy(ServerConnection server, Uploader uploader, N
         }
     }
 
-    private async Task ServeHorizonAsync(AdminRequest request)
+    private async Task ServeHistoryStartAsync(AdminRequest request)
     {
         var since = request.TimeOf("since", time.GetUtcNow());
         try
         {
-            var horizon = await NodeExport.ReadHorizonAsync(reader.JournalPath, request.Aborted);
+            var historyStart = await NodeExporter.ReadHistoryStartAsync(reader.JournalPath, request.Aborted);
             // The range begins before the local history, so the CLI will read the archive. Upload the newest history first.
-            if (since < horizon)
+            if (since < historyStart)
                 await loop.RunAsync(() => uploader.FlushAsync(s_flushTimeout));
-            await request.WriteAsync(new NodeHorizon(horizon), ArchiveJson.Default.NodeHorizon);
+            await request.WriteAsync(new NodeHistoryStart(historyStart), ArchiveJson.Default.NodeHistoryStart);
         }
         catch (HistoryException e)
         {

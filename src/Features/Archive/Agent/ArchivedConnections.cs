@@ -57,14 +57,14 @@ internal sealed class ArchivedConnections(ServerConnection server, TimeProvider 
 
     /// <returns>None if the archive has no readable flow records of the node.</returns>
     private async Task<ConnectionsResult[]> ReadNodeAsync(
-        RangeRestore restore, NodeName node, Func<RecordedPod, bool>? isWanted, int limit, CancellationToken cancellationToken)
+        RangeRestore restore, NodeName node, Func<RecordedPod, bool>? podFilter, int limit, CancellationToken cancellationToken)
     {
         var folder = Directory.CreateTempSubdirectory("fabric-archive-");
         try
         {
             var (restored, now) = (await restore.RestoreAsync(node, folder.FullName, cancellationToken), time.GetUtcNow());
             var result = RecordedConnections.Read(
-                TrafficFile.PathForJournal(restored.Journal), node, now, _ => false, isWanted, null, limit, cancellationToken);
+                TrafficFile.PathForJournal(restored.Journal), node, now, _ => false, podFilter, null, limit, cancellationToken);
             return [result with { Since = now - ConnectionsResult.Period, Fault = restored.Gaps.FirstOrDefault() }];
         }
         catch (Exception e) when (e is HistoryException or JournalException)

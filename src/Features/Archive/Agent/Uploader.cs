@@ -25,7 +25,7 @@ internal sealed class Uploader(ArchiveOptions options, ServerConnection server, 
     private readonly SemaphoreSlim _uploadLock = new(1);
     private readonly Backoff _backoff = new(TimeSpan.FromSeconds(1), options.Interval);
     private readonly DateTimeOffset _started = time.GetUtcNow();
-    private NodeExport? _export;
+    private NodeExporter? _export;
     private DateTimeOffset? _archivedUntil;
     private string? _fault;
     private long _sentBytes;
@@ -128,11 +128,11 @@ internal sealed class Uploader(ArchiveOptions options, ServerConnection server, 
         _export = export;
     }
 
-    private async Task<NodeExport> ResumeAsync(NodeName node, CancellationToken cancellationToken)
+    private async Task<NodeExporter> ResumeAsync(NodeName node, CancellationToken cancellationToken)
     {
         var response = await Task.Run(() => server.SendAsync($"{ArchiveRoutes.Position}?node={node}", null, cancellationToken), cancellationToken);
         var position = JsonSerializer.Deserialize(response, ArchiveJson.Default.UploadPosition) ?? throw new JsonException("the server's answer is null");
         _archivedUntil = position.Last?.Id.To;
-        return new NodeExport(node, directory.JournalPath, position);
+        return new NodeExporter(node, directory.JournalPath, position);
     }
 }

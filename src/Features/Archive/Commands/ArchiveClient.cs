@@ -12,7 +12,7 @@ internal sealed class ArchiveConnector : IArchiveConnector
     {
         try
         {
-            await agent.GetBytesAsync(ArchiveRoutes.Horizon, cancellationToken);
+            await agent.GetBytesAsync(ArchiveRoutes.HistoryStart, cancellationToken);
         }
         catch (CommandException e) when (e.IsNotFound || e.ExitCode == ExitCode.Unreachable)
         {
@@ -57,9 +57,9 @@ internal sealed class ArchiveClient : IHistoryArchive, ISegmentSource
 
     public async Task<DateTimeOffset> ReadHistoryStartAsync(NodeName? node, CancellationToken cancellationToken)
     {
-        var path = $"{ArchiveRoutes.Horizon}?{ArchiveRoutes.RangeQuery(_range.Since, null)}";
+        var path = $"{ArchiveRoutes.HistoryStart}?{ArchiveRoutes.RangeQuery(_range.Since, null)}";
         return (await _agent.GetAsync(
-            node is { } other ? AgentClient.ProxyPath(other, path) : path, ArchiveJson.Default.NodeHorizon, cancellationToken)).Answer.Since;
+            node is { } other ? AgentClient.ProxyPath(other, path) : path, ArchiveJson.Default.NodeHistoryStart, cancellationToken)).Answer.Since;
     }
 
     public Task<RestoredNode> RestoreAsync(NodeName node, string folder, CancellationToken cancellationToken) =>

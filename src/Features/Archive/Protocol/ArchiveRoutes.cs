@@ -15,7 +15,7 @@ public static class ArchiveRoutes
     public const string Position = "/v1/history/position";
 
     /// <summary>Returns the time from which a node's own files are complete. Only agents serve it.</summary>
-    public const string Horizon = "/v1/history/horizon";
+    public const string HistoryStart = "/v1/history/horizon";
 
     public static string RangeQuery(DateTimeOffset? since, DateTimeOffset? until) =>
         string.Join('&', new[] { (Name: "since", Time: since), (Name: "until", Time: until) }
@@ -43,12 +43,12 @@ public sealed record SegmentList(ImmutableArray<StoredSegment> Segments, NodeIde
 public sealed record StoredSegment(SegmentId Id, long SizeBytes);
 
 /// <param name="Since">The time from which a node's own files are complete.</param>
-public sealed record NodeHorizon(DateTimeOffset Since);
+public sealed record NodeHistoryStart(DateTimeOffset Since);
 
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, RespectNullableAnnotations = true,
     RespectRequiredConstructorParameters = true, Converters = [typeof(Rfc3339TimeConverter)])]
 [JsonSerializable(typeof(UploadPosition))]
 [JsonSerializable(typeof(NodeList))]
 [JsonSerializable(typeof(SegmentList))]
-[JsonSerializable(typeof(NodeHorizon))]
+[JsonSerializable(typeof(NodeHistoryStart))]
 public sealed partial class ArchiveJson : JsonSerializerContext;

@@ -40,7 +40,7 @@ public sealed class Segment
             throw new InvalidDataException("it has a format that only a newer version of Fabric reads");
         var length = BinaryPrimitives.ReadInt32LittleEndian(bytes.AsSpan(Magic.Length));
         return length >= 0 && length <= end - start && ParseHeader(bytes.AsSpan(start, length)) is { Id.IsValid: true } header
-            && header.Present.Concat(header.Added).All(IndexTerms.IsValid) && header.Journals.All(position => position is not null)
+            && header.InitialTerms.Concat(header.AddedTerms).All(IndexTerms.IsValid) && header.Journals.All(position => position is not null)
             ? new Segment(bytes, header, new ArraySegment<byte>(bytes, start + length, end - start - length))
             : throw new InvalidDataException("its header is invalid");
     }
@@ -82,8 +82,8 @@ public sealed class Segment
             Id = parts[0].Id with { To = parts[^1].Id.To },
             Journals = [.. parts.Reverse().SelectMany(part => part.Header.Journals).DistinctBy(position => position.File)],
             HasFlowRecords = parts.Any(part => part.Header.HasFlowRecords),
-            Present = parts[0].Header.Present,
-            Added = [.. parts.SelectMany(part => part.Header.Added).Distinct()],
+            InitialTerms = parts[0].Header.InitialTerms,
+            AddedTerms = [.. parts.SelectMany(part => part.Header.AddedTerms).Distinct()],
             Unreadable = [.. parts.SelectMany(part => part.Header.Unreadable).Distinct()],
         });
     }

@@ -40,7 +40,7 @@ internal sealed class BgpInputReader(BgpObjectSource objects, ServiceAddressSour
         if (ovs.IsConnected)
             _ovsSeenAt = time.GetTimestamp();
         // After a boot, no route may attract traffic before the bridge has its flows.
-        _hasForwarded |= reconciler.IsInSync && (options.Services != ServiceScope.All || state.ServiceProxy?.AreRead == true);
+        _hasForwarded |= reconciler.IsInSync && (options.Services != ServiceScope.All || state.ServiceProxy?.HasSynced == true);
         if (!_hasForwarded || objects.Read() is not { } objectSet || ownNode.Current is not { } node || state.Bridge.Configured is not { } bridge)
             return null;
         var needsServices = objectSet.Advertisements.Any(a => a.Kinds.Any(kind => kind.IsServiceAddress()))

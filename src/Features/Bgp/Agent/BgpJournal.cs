@@ -43,7 +43,7 @@ internal sealed class BgpJournal(IEntityHost host, NodeProjection projection, No
     {
         var withdrawn = state.Routes.Values.Where(route => !plan.Routes.ContainsKey(route.Prefix)).Select(route => new BgpWithdrawal(route.Prefix,
             reason ?? plan.WithheldRoutes.GetValueOrDefault(route.Prefix)
-                ?? $"{route.Because} no longer has this address on this node, or no BGPAdvertisement and BGPPeer select it"));
+                ?? $"{route.Owner} no longer has this address on this node, or no BGPAdvertisement and BGPPeer select it"));
         foreach (var batch in withdrawn.Chunk(MaxRoutesPerEvent))
             yield return new BgpRoutesChanged([], [], [.. batch]);
         // Put all exports (a route's peers and attributes) in the first event: an event with exports drops earlier ones that no route uses yet.

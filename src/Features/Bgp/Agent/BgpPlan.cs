@@ -11,7 +11,7 @@ namespace Fabric.Bgp.Agent;
 /// <param name="Pools">The pools, and their addresses that are in use; null if not read yet, which is allowed only if no advertisement names a pool.</param>
 /// <param name="UnavailableReason">Why the node should get no traffic for virtual IPs; null if it may.</param>
 internal sealed record BgpInputs(NodeObject Node, BridgeEvent.BridgeConfigured Bridge, ImmutableArray<Cidr> Subnets, bool HasPodCidrs, BgpObjectSet Objects,
-    ServiceAddresses Services, IEgressIpState? Outbound, ClusterAddresses.State? Pools, string? UnavailableReason, ImmutableArray<HostAddress> HostAddresses)
+    ServiceAddresses Services, IEgressIpState? EgressIps, ClusterAddresses.State? Pools, string? UnavailableReason, ImmutableArray<HostAddress> HostAddresses)
 {
     public RoutedPrefixes Prefixes { get; init; } = RoutedPrefixes.Empty;
 }

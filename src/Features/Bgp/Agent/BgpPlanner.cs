@@ -53,11 +53,11 @@ internal sealed class BgpPlanner(BgpInputs inputs, NodeOptions options)
     {
         var services = inputs.Services.Services.Values
             .SelectMany(service => service.Addresses, (service, address) => (service.Labels, Routable: address)).ToLookup(use => use.Routable.Address);
-        return (inputs.Pools?.Held.Keys ?? []).Where(address => !inputs.HostAddresses.Any(host => !host.IsVirtual && host.Subnet.Contains(address))
+        return (inputs.Pools?.Allocations.Keys ?? []).Where(address => !inputs.HostAddresses.Any(host => !host.IsVirtual && host.Subnet.Contains(address))
             && !(services.Contains(address)
                 ? services[address].Any(use => use.Routable.KubeRouterOverride is not null
                     || inputs.Objects.Advertisements.Any(a => Selects(a, use.Routable.Kind, address) && a.ServiceSelector?.Matches(use.Labels) != false))
-                : inputs.Objects.Advertisements.Any(a => Selects(a, BgpRouteKind.LoadBalancerIP, address) || Selects(a, BgpRouteKinds.Outbound, address))));
+                : inputs.Objects.Advertisements.Any(a => Selects(a, BgpRouteKind.LoadBalancerIP, address) || Selects(a, BgpRouteKinds.EgressIP, address))));
     }
 
     /// <summary>Chooses the IPv6 next hop. FRR would take the first global address that it saw on the interface, which may be a virtual IP.</summary>
@@ -109,8 +109,8 @@ internal sealed class BgpPlanner(BgpInputs inputs, NodeOptions options)
         .. from prefix in inputs.Prefixes.ForNode(options.NodeName)
            let pool = inputs.Prefixes.All[prefix].Pool
            select new BgpCandidate(prefix, BgpRouteKind.PodIPPool, $"PodIPPool {pool}", [.. _advertisements.Where(a => a.SelectsPodIPPool(pool))]),
-        .. from egress in inputs.Outbound?.AssignedTo(options.NodeName) ?? []
-           select new BgpCandidate(HostPrefix(egress.Address), BgpRouteKinds.Outbound, egress.Owner, AdvertisementsFor(BgpRouteKinds.Outbound, egress.Address)),
+        .. from egress in inputs.EgressIps?.AssignedTo(options.NodeName) ?? []
+           select new BgpCandidate(HostPrefix(egress.Address), BgpRouteKinds.EgressIP, egress.Owner, AdvertisementsFor(BgpRouteKinds.EgressIP, egress.Address)),
     ];
 
     private IEnumerable<BgpCandidate> ServiceCandidates()
@@ -150,7 +150,7 @@ internal sealed class BgpPlanner(BgpInputs inputs, NodeOptions options)
     /// <summary>The pools that contain an address. An allocated address still counts as its pool's after that pool shrinks or is deleted.</summary>
     private IEnumerable<string> PoolsOf(IpAddress address) =>
         inputs.Pools?.Pools.Where(pool => pool.Value.Any(range => range.Contains(address))).Select(pool => pool.Key).ToList() is [_, ..] present ? present
-        : inputs.Pools?.Held.GetValueOrDefault(address, []).Select(use => use.Pool) ?? [];
+        : inputs.Pools?.Allocations.GetValueOrDefault(address, []).Select(use => use.Pool) ?? [];
 
     private static Cidr HostPrefix(IpAddress address) => new(address, address.Width);
 }

@@ -26,7 +26,7 @@ internal sealed class KernelTableSpeaker(int table) : IBgpSpeaker
             using var host = RouteNetlink.Open();
             var gateway = host.FindLink(GatewayLayout.Device.Value)?.Index ?? throw new BgpSpeakerException($"the device {GatewayLayout.Device} is missing");
             var present = isAudit || _written is null ? Read(host, gateway) : _written;
-            var desired = plan.Routes.Keys.Select(prefix => new IPNetwork(prefix.Network.ToNet(), prefix.PrefixLength)).ToHashSet();
+            var desired = plan.Routes.Keys.Select(prefix => new IPNetwork(prefix.Network.ToIPAddress(), prefix.PrefixLength)).ToHashSet();
             _written = null;
             foreach (var stale in present.Except(desired))
                 host.DeleteRoute(RouteTo(stale, gateway));

@@ -16,49 +16,49 @@ internal static class BgpCommand
         var addressArgument = new Argument<string?>("ADDRESS") { Description = "Show only the routes to this address", Arity = ArgumentArity.ZeroOrOne };
         var command = new StateCommand<BgpResult>(common, BgpFeature.Path, () => BgpResultJson.Default.BgpResult,
             (past, _, _) => Task.FromResult(BgpResults.Of(past.Snapshot, [])),
-            (answer, parsed, output) => Write(answer, parsed.GetValue(common.Verbose), output))
+            (result, parsed, output) => Write(result, parsed.GetValue(common.Verbose), output))
         {
-            Select = (parsed, answer) => parsed.GetValue(addressArgument) is { } text ? Select(answer, text) : answer,
+            Select = (parsed, result) => parsed.GetValue(addressArgument) is { } text ? FilterByAddress(result, text) : result,
         }.Create("bgp", "Lists this node's BGP sessions, and the routes that it advertises and has learned.");
         command.Add(addressArgument);
         return command;
     }
 
-    private static BgpResult Select(BgpResult answer, string text) => IpAddress.TryParse(text, null, out var address)
-        ? answer with
+    private static BgpResult FilterByAddress(BgpResult result, string text) => IpAddress.TryParse(text, null, out var address)
+        ? result with
         {
-            Routes = [.. answer.Routes.Where(route => route.Prefix.Contains(address))],
-            Sessions = [.. answer.Sessions.Select(session => session with { Learned = [.. session.Learned.Where(prefix => prefix.Contains(address))] })],
+            Routes = [.. result.Routes.Where(route => route.Prefix.Contains(address))],
+            Sessions = [.. result.Sessions.Select(session => session with { Learned = [.. session.Learned.Where(prefix => prefix.Contains(address))] })],
         }
         : throw new CommandException(ExitCode.Usage, $"'{text}' is not an IP address: write one such as 192.0.2.10");
 
-    private static void Write(BgpResult answer, bool isVerbose, TextWriter output)
+    private static void Write(BgpResult result, bool isVerbose, TextWriter output)
     {
         var sessions = new Table("PEER", "NEIGHBOR", "AS", "STATE", "BFD", "SENT", "LEARNED", "SINCE");
-        var sent = answer.Routes.SelectMany(route => route.Targets).CountBy(target => target.Session).ToDictionary();
-        foreach (var s in answer.Sessions)
+        var sent = result.Routes.SelectMany(route => route.Targets).CountBy(target => target.Session).ToDictionary();
+        foreach (var s in result.Sessions)
         {
             sessions.Add(s.Name, s.Neighbor, s.PeerAsn is { } asn ? $"{asn}" : "external", s.State, s.Bfd,
-                $"{(s.IsEstablished ? sent.GetValueOrDefault(s.Name) : 0)}", $"{s.LearnedCount}", Humanize.Time(s.Since, answer.At));
+                $"{(s.IsEstablished ? sent.GetValueOrDefault(s.Name) : 0)}", $"{s.LearnedCount}", Humanize.Time(s.Since, result.At));
         }
-        if (answer.Sessions.IsEmpty)
-            output.Write($"{answer.Node} has no BGP sessions.\n");
+        if (result.Sessions.IsEmpty)
+            output.Write($"{result.Node} has no BGP sessions.\n");
         else
             sessions.Write(output);
-        WriteRoutes(answer, isVerbose, output);
-        foreach (var session in answer.Sessions.Where(s => !s.Learned.IsEmpty))
+        WriteRoutes(result, isVerbose, output);
+        foreach (var session in result.Sessions.Where(s => !s.Learned.IsEmpty))
             output.Write($"\nlearned from {session.Name}: {string.Join(", ", session.Learned)}\n");
-        string[] problems = [.. answer.Sessions.Where(s => s.Reason is not null).Select(s => $"{s.Name} is {s.State}: {s.Reason}"), .. answer.Conditions];
+        string[] problems = [.. result.Sessions.Where(s => s.Reason is not null).Select(s => $"{s.Name} is {s.State}: {s.Reason}"), .. result.Conditions];
         if (problems.Length > 0)
             output.Write($"\n{string.Join('\n', problems)}\n");
     }
 
-    private static void WriteRoutes(BgpResult answer, bool isVerbose, TextWriter output)
+    private static void WriteRoutes(BgpResult result, bool isVerbose, TextWriter output)
     {
-        if (answer.Routes.IsEmpty)
+        if (result.Routes.IsEmpty)
             return;
         var routes = new Table("PREFIX", "KIND", "OBJECT", "TO", "ATTRIBUTES");
-        foreach (var route in answer.Routes.Take(isVerbose ? int.MaxValue : MaxRoutes))
+        foreach (var route in result.Routes.Take(isVerbose ? int.MaxValue : MaxRoutes))
         {
             if (route.Targets.IsEmpty)
                 routes.Add($"{route.Prefix}", $"{route.Kind}", route.Object, "kernel table", null);
@@ -67,7 +67,7 @@ internal static class BgpCommand
         }
         output.Write('\n');
         routes.Write(output);
-        if (!isVerbose && answer.Routes.Length > MaxRoutes)
-            output.Write($"and {answer.Routes.Length - MaxRoutes} more; --verbose shows all\n");
+        if (!isVerbose && result.Routes.Length > MaxRoutes)
+            output.Write($"and {result.Routes.Length - MaxRoutes} more; --verbose shows all\n");
     }
 }

@@ -53,18 +53,18 @@ public sealed record BgpSession(string Name, string Neighbor, uint? PeerAsn, uin
     public override string ToString() => $"{Name} ({Neighbor}{(PeerAsn is { } asn ? $", AS {asn}" : "")})";
 }
 
-/// <param name="Because">The object that owns the address, such as <c>Service shop/web</c>.</param>
+/// <param name="Owner">The object that owns the address, such as <c>Service shop/web</c>.</param>
 /// <param name="Export">The <see cref="BgpExport.Tag"/>.</param>
 public sealed record BgpRoute(
-    Cidr Prefix, BgpRouteKind Kind, [property: JsonPropertyName("because"), Redact(Sensitive.Description)] string Because, uint Export)
+    Cidr Prefix, BgpRouteKind Kind, [property: JsonPropertyName("because"), Redact(Sensitive.Description)] string Owner, uint Export)
 {
-    public override string ToString() => $"{Prefix} of {Because}";
+    public override string ToString() => $"{Prefix} of {Owner}";
 }
 
 /// <summary>A withdrawn prefix, and the reason for its withdrawal.</summary>
-public sealed record BgpWithdrawal(Cidr Prefix, [property: JsonPropertyName("because"), Redact(Sensitive.Description)] string Because)
+public sealed record BgpWithdrawal(Cidr Prefix, [property: JsonPropertyName("because"), Redact(Sensitive.Description)] string Reason)
 {
-    public override string ToString() => $"{Prefix} ({Because})";
+    public override string ToString() => $"{Prefix} ({Reason})";
 }
 
 /// <summary>Which routers get a route, and with which attributes. Many routes share one.</summary>
@@ -108,9 +108,9 @@ public sealed partial class BgpJson : JsonSerializerContext;
 public static class BgpRouteKinds
 {
     /// <summary>The kind of the addresses of <see cref="IEgressIpState"/>.</summary>
-    public const BgpRouteKind Outbound = BgpRouteKind.EgressIP;
+    public const BgpRouteKind EgressIP = BgpRouteKind.EgressIP;
 
-    public static bool IsPoolAddress(this BgpRouteKind kind) => kind is BgpRouteKind.LoadBalancerIP or Outbound;
+    public static bool IsPoolAddress(this BgpRouteKind kind) => kind is BgpRouteKind.LoadBalancerIP or EgressIP;
 
-    public static bool IsServiceAddress(this BgpRouteKind kind) => kind is not (BgpRouteKind.PodCIDR or BgpRouteKind.PodIPPool or Outbound);
+    public static bool IsServiceAddress(this BgpRouteKind kind) => kind is not (BgpRouteKind.PodCIDR or BgpRouteKind.PodIPPool or EgressIP);
 }

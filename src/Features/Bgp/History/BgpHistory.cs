@@ -41,7 +41,7 @@ internal sealed class BgpHistory : IDiffSource, IAddressSource
         if (route is null)
             return change is null ? [] : [new AddressFinding($"{node} no longer advertises {address} by BGP", new CauseChain([change], null))];
         var export = bgp.Exports.GetValueOrDefault(route.Export);
-        var reason = $"the {route.Kind} of {route.Because}"
+        var reason = $"the {route.Kind} of {route.Owner}"
             + (export is { Advertisements: [_, ..] names } ? $", selected by BGPAdvertisement {string.Join(", ", names)}" : "");
         if (export is not { Targets.IsEmpty: false })
             return [new AddressFinding($"{node} gives {route.Prefix} to the host's routing daemon: {reason}", ChainOf(change))];

@@ -92,7 +92,7 @@ internal sealed class ListenerScanner(Func<NodeState> state, EvidenceRecorder re
         bound = bound.IsIPv4MappedToIPv6 ? bound.MapToIPv4() : bound;
         if (IPAddress.IsLoopback(bound))
             return ListenerScope.Loopback;
-        return bound.Equals(IPAddress.IPv6Any) || bound.Equals(podAddress.ToNet()) || bound.Equals(IPAddress.Any) && !podAddress.IsV6
+        return bound.Equals(IPAddress.IPv6Any) || bound.Equals(podAddress.ToIPAddress()) || bound.Equals(IPAddress.Any) && !podAddress.IsV6
             ? ListenerScope.All
             : ListenerScope.Other;
     }

@@ -60,11 +60,11 @@ internal sealed class PathMonitor(PathProbe probe, Func<NodeState> state, IFault
         var due = byAge.Where(path => path.Value.IsSuspect).Take(MaxSuspectProbes)
             .Concat(byAge.Where(path => !path.Value.IsSuspect && IsOlder(path.Value.ProbedAt, s_activeInterval)).Take(MaxActiveProbes))
             .Select(path => path.Key);
-        return [.. due.Union(round % RoundsPerIdleProbe == 0 ? NextIdle(round / RoundsPerIdleProbe) : [])];
+        return [.. due.Union(round % RoundsPerIdleProbe == 0 ? NextIdlePaths(round / RoundsPerIdleProbe) : [])];
     }
 
     /// <summary>Selects the next peer's paths, round-robin. Each node begins with its successor by name, which spreads the probes.</summary>
-    private IEnumerable<(NodeName, bool)> NextIdle(long idleRound)
+    private IEnumerable<(NodeName, bool)> NextIdlePaths(long idleRound)
     {
         if (state() is not { Agent.Node: var localNode, Tunnels: { IsEmpty: false } tunnels })
             return [];

@@ -45,5 +45,5 @@ internal static class DnsDiagnosis
             [$"The resolver {last.Flow.Target.Address} gave this answer {DiagnosisText.Count(count, "time")}, last at {DiagnosisText.Time(last.Time)}."],
             to is not null ? null : lookup.Key.Error == FailedLookup.NoSuchName ? new Remedy("The name does not exist. Check its spelling and its DNS record.")
                 : new Remedy("Check the resolver and its upstream servers:", "kubectl logs -n kube-system -l k8s-app=kube-dns"))
-        { IsOfLookup = true };
+        { IsDnsFailure = true };
 }

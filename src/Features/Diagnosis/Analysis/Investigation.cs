@@ -40,11 +40,11 @@ internal static class Investigation
     }
 
     /// <summary>Replays the journals, and repeats that if packets reach additional nodes, such as an egress node.</summary>
-    private static async Task<Dictionary<PacketQuery, List<RuleResult>>> ReplayAsync(
+    private static async Task<Dictionary<PacketQuery, List<ReplayedOutcome>>> ReplayAsync(
         IReadOnlyList<ClientRoute> routes, HashSet<NodeName> nodes, ReplayedJournals journals)
     {
         var packets = routes.SelectMany(route => route.Legs.Select(leg => leg.Packet).Append(route.FrontendPacket)).OfType<PacketQuery>().ToList();
-        var results = new Dictionary<PacketQuery, List<RuleResult>>();
+        var results = new Dictionary<PacketQuery, List<ReplayedOutcome>>();
         while (packets.Count > 0 && await journals.AddAsync(nodes))
         {
             results = await journals.ReplayAsync(packets);

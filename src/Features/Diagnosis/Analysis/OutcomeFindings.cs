@@ -154,13 +154,14 @@ internal sealed class OutcomeFindings(EvidenceSource source, IReadOnlyDictionary
         // A scan after the repair finds the port open.
         var scan = scans.LastOrDefault(s => s.Pod == leg.Address && (period with { To = last.Time }).Contains(s.At, s_maxScanAge)
             && !s.Listeners.Contains(new Listener(leg.Port, ListenerScope.All)));
-        var logs = leg.Target.Pod is { } pod ? new Remedy("Check the port, and that the server has started:", $"kubectl logs {DiagnosisText.KubectlArgs(pod)}")
+        var remedy = leg.Target.Pod is { } pod
+            ? new Remedy("Check the port, and that the server has started:", $"kubectl logs {DiagnosisText.KubectlArgs(pod)}")
             : new Remedy("Check the port, and that the server is running. A firewall that rejects connections looks the same.");
         // If the port has worked before, its server has stopped, and the Service is not at fault.
         var hasWorked = route.Attempts.Exists(p => p.Attempt.IsSuccess && p.Attempt.Flow.Port == leg.Port);
         var finding = new Finding(Cause.Refused, $"{target} refuses connections to {port}", period, leg)
         {
-            Remedy = logs, Changes = hasWorked ? [] : Finding.ChangesBefore(leg.Period.From, route.Service?.Changes ?? []),
+            Remedy = remedy, Changes = hasWorked ? [] : Finding.ChangesBefore(leg.Period.From, route.Service?.Changes ?? []),
         };
         if (scan is null)
             return route.Protocol == PacketProtocol.Udp

@@ -29,11 +29,11 @@ internal sealed class PolicyFindings(IReadOnlyDictionary<NodeName, NodeEvidence>
                 $"{DiagnosisText.List(all.Select(policy => $"{policy}"))} deny it, because no {EnumNames.Of(verdict.Direction)} rule allows it",
             _ => verdict.Reason,
         };
-        var newest = new[] { route.Client, leg?.Target }.FirstOrDefault(end =>
+        var startedPod = new[] { route.Client, leg?.Target }.FirstOrDefault(end =>
             end?.Pod is not null && (period.From - end.Period.From).Duration() < TimeSpan.FromMilliseconds(1));
         string?[] facts =
         [
-            newest is { Period.From.Ticks: > 0 } ? $"It has been denied since pod {newest} started." : null,
+            startedPod is { Period.From.Ticks: > 0 } ? $"It has been denied since pod {startedPod} started." : null,
             .. verdict.NearMisses.Select(rule => $"{rule}."),
             peer is not null && period.IsOpen && verdict.NearMisses.Any(rule => !rule.IsPortMismatch)
                 ? $"{peerEnd} has the labels {Format(peer.Labels)}."

@@ -30,9 +30,9 @@ internal sealed class ReplayedJournals(EvidenceSource source) : IAsyncDisposable
 
     /// <summary>Replays the journals, restarting wherever a node switches to its next journal.</summary>
     /// <returns>For each packet its results, oldest first.</returns>
-    public async Task<Dictionary<PacketQuery, List<RuleResult>>> ReplayAsync(IReadOnlyCollection<PacketQuery> packets)
+    public async Task<Dictionary<PacketQuery, List<ReplayedOutcome>>> ReplayAsync(IReadOnlyCollection<PacketQuery> packets)
     {
-        var results = new Dictionary<PacketQuery, List<RuleResult>>();
+        var results = new Dictionary<PacketQuery, List<ReplayedOutcome>>();
         var starts = _nodes.Values.SelectMany(journals => journals, (_, journal) => journal.From).Distinct().Order().ToList();
         foreach (var (index, start) in starts.Index())
         {

@@ -9,7 +9,7 @@ namespace Fabric.Diagnosis;
 
 /// <summary>Derives a route's node paths and failure causes from tracing its packets through the historical flow tables.</summary>
 /// <remarks>A route is one client's connections to the destination. It has a leg for each target pod or endpoint.</remarks>
-internal sealed class RuleFindings(EvidenceSource source, IReadOnlyDictionary<PacketQuery, List<RuleResult>> results,
+internal sealed class RuleFindings(EvidenceSource source, IReadOnlyDictionary<PacketQuery, List<ReplayedOutcome>> results,
     ReplayedJournals journals, IReadOnlyDictionary<NodeName, NodeEvidence> evidence)
 {
     /// <summary>For a flapping verdict, only this many of the newest changes are looked up in the journals.</summary>
@@ -60,7 +60,7 @@ internal sealed class RuleFindings(EvidenceSource source, IReadOnlyDictionary<Pa
     }
 
     /// <summary>The nodes that packets were sent to, but whose journals were not read.</summary>
-    public static IEnumerable<NodeName> UnreadNodes(IEnumerable<RuleResult> results) =>
+    public static IEnumerable<NodeName> UnreadNodes(IEnumerable<ReplayedOutcome> results) =>
         results.Select(result => (result.Exchange.Packet?.Outcome as PacketOutcome.SentToPeer)?.Peer).OfType<NodeName>();
 
     /// <summary>
@@ -113,7 +113,7 @@ internal sealed class RuleFindings(EvidenceSource source, IReadOnlyDictionary<Pa
         _ => null,
     };
 
-    private IEnumerable<(Period Period, RuleResult Result)> PeriodsOf(PacketQuery? packet, Period range)
+    private IEnumerable<(Period Period, ReplayedOutcome Result)> PeriodsOf(PacketQuery? packet, Period range)
     {
         var all = packet is null ? [] : results.GetValueOrDefault(packet, []);
         return all.Select((result, i) =>
@@ -121,7 +121,7 @@ internal sealed class RuleFindings(EvidenceSource source, IReadOnlyDictionary<Pa
             .Where(p => !p.Period.IsEmpty);
     }
 
-    private async Task<Finding> DescribeAsync(ClientRoute route, Leg? leg, Period period, RuleResult result, bool findsCause)
+    private async Task<Finding> DescribeAsync(ClientRoute route, Leg? leg, Period period, ReplayedOutcome result, bool findsCause)
     {
         var (exchange, histories, cancellationToken) = (result.Exchange, journals.HistoriesAt(result.From), source.Cancellation);
         if (leg is not null && exchange is { Ends.Target: null, Fault: PacketOutcome.Dropped { Verdict.Table: (byte)PipelineTable.Forward, Node: var node } }
@@ -155,7 +155,7 @@ internal sealed class RuleFindings(EvidenceSource source, IReadOnlyDictionary<Pa
         return WithOrigin(finding with { Evidence = [.. finding.Evidence, .. notes.Select(DiagnosisText.Sentence)] }, result, chain);
     }
 
-    private Finding WithOrigin(Finding finding, RuleResult result, CauseChain? chain)
+    private Finding WithOrigin(Finding finding, ReplayedOutcome result, CauseChain? chain)
     {
         if (MaskedDenialOf(result) is { } masked)
         {
@@ -175,7 +175,7 @@ internal sealed class RuleFindings(EvidenceSource source, IReadOnlyDictionary<Pa
     /// <summary>
     /// Returns the denial if the event only unmasked it by removing an earlier drop. Such an event may be a fix, and must not be reported as the cause.
     /// </summary>
-    private static PolicyVerdict? MaskedDenialOf(RuleResult result)
+    private static PolicyVerdict? MaskedDenialOf(ReplayedOutcome result)
     {
         if (result.Flip?.Before.Fault is not PacketOutcome.Dropped { PolicyVerdict: { } before }
             || result.Exchange.Fault is not PacketOutcome.Dropped { PolicyVerdict: { } current })
@@ -200,13 +200,13 @@ internal sealed class RuleFindings(EvidenceSource source, IReadOnlyDictionary<Pa
         return ends.EvaluatePolicies(state, PolicyDirection.Ingress) is { IsAllowed: false } denial ? denial : null;
     }
 
-    private static Remedy? RemedyOf(RuleResult result, CauseChain? chain)
+    private static Remedy? RemedyOf(ReplayedOutcome result, CauseChain? chain)
     {
         if (result.Flip is { } flip && Remedies.CommandFor(flip) is { } command)
             return new Remedy($"Run the agent with --drift repair, or delete the foreign flow on {flip.Node.Name}:", command);
         return AdviceFor(result, chain) is { } advice ? new Remedy(DiagnosisText.Sentence(advice).TrimEnd('.')) : null;
     }
 
-    private static string? AdviceFor(RuleResult result, CauseChain? chain) => result.Flip is { } flip ? Remedies.Suggest(flip, chain ?? CauseChain.Empty)
+    private static string? AdviceFor(ReplayedOutcome result, CauseChain? chain) => result.Flip is { } flip ? Remedies.Suggest(flip, chain ?? CauseChain.Empty)
         : (result.Exchange.Fault as PacketOutcome.DroppedByHost)?.Remedy ?? (result.Exchange.Fault as PacketOutcome.Dropped)?.Explanation?.Remedy;
 }

@@ -124,14 +124,14 @@ internal sealed class WhyCommand(CommonOptions common)
 
     private async Task OpenAsync(WhySession session, ParseResult parsed, EventBound? since, EventBound? until, CancellationToken cancellationToken)
     {
-        var (named, first, last) = (_history.GetExplicitPaths(parsed), since?.Time, until?.Time);
+        var (paths, first, last) = (_history.GetExplicitPaths(parsed), since?.Time, until?.Time);
         var isByEvent = (since?.Ordering ?? until?.Ordering) is not null;
         if (isByEvent && common.Team is not null)
             throw new CommandException(ExitCode.Usage, "an event's number belongs to one node: give --since and --until a time");
         if (isByEvent)
         {
-            named = await _history.FindAsync(parsed, cancellationToken, ParsePacket(parsed) is { } packet ? QuerySubject.Of(packet) : []);
-            await using var journals = await JournalSet.OpenAsync(named, cancellationToken);
+            paths = await _history.FindAsync(parsed, cancellationToken, ParsePacket(parsed) is { } packet ? QuerySubject.Of(packet) : []);
+            await using var journals = await JournalSet.OpenAsync(paths, cancellationToken);
             journals.RequireCommonTime(since);
             journals.RequireCommonTime(until);
             first ??= since is null ? null : (await journals.Histories[0].FindMomentAsync(since, cancellationToken)).Time;
@@ -139,7 +139,7 @@ internal sealed class WhyCommand(CommonOptions common)
         }
         if (last < first)
             throw new CommandException(ExitCode.Usage, $"the time range from {since} to {until} is empty: name a later end");
-        await session.OpenAsync(named, !isByEvent && parsed.GetValue(_history.Journals) is not [_, ..], RangeUntil, cancellationToken);
+        await session.OpenAsync(paths, !isByEvent && parsed.GetValue(_history.Journals) is not [_, ..], RangeUntil, cancellationToken);
         if (common.Team is { } team)
             await session.Source.RestrictToTeamAsync(team);
 

@@ -9,14 +9,14 @@ internal static class WhyView
     public static void Write(WhyResult result, TextWriter output)
     {
         var now = DateTimeOffset.UtcNow;
-        output.Write($"{result.Question}\n\n");
+        output.Write($"{result.Query}\n\n");
         if (!result.BeginsWithFlip)
             output.Write($"{Mark(result.WasAnswered)} {Humanize.Time(result.Since, now)}  {result.Before}\n");
         foreach (var flip in result.Flips)
         {
-            output.Write(flip.WasBrief
-                ? $"{Mark(flip.IsForBetter)} until {Humanize.Time(flip.Time, now)}, for a time that is not known exactly: {flip.Verdict}\n"
-                : $"{Mark(flip.IsForBetter)} {Humanize.Time(flip.Time, now)}  {flip.Verdict}{(flip.IsDecisive ? "   ← since then" : "")}\n");
+            output.Write(flip.WasTransient
+                ? $"{Mark(flip.IsRecovery)} until {Humanize.Time(flip.Time, now)}, for a time that is not known exactly: {flip.Verdict}\n"
+                : $"{Mark(flip.IsRecovery)} {Humanize.Time(flip.Time, now)}  {flip.Verdict}{(flip.IsDecisive ? "   ← since then" : "")}\n");
             output.Write($"    on {flip.Node}, because\n");
             CauseLines.Write(flip.Cause, now, output, "      ");
             if (flip.Remedy is { } remedy)

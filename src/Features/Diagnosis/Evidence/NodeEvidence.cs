@@ -25,13 +25,13 @@ public sealed record PodList(ImmutableArray<ConnectionEnd> Pods);
 public sealed record AddressList(ImmutableArray<IpAddress> Addresses);
 
 /// <summary>What happened on a node in a time range, apart from its traffic.</summary>
-/// <param name="Labels">The pods with their latest labels.</param>
+/// <param name="LabeledPods">The pods with their latest labels.</param>
 /// <param name="Gaps">A warning for each missing part.</param>
-public sealed record NodeEvidence(ImmutableArray<ConnectionEnd> Pods, [property: JsonPropertyName("labels")] ImmutableArray<RecordedPod> Labels,
+public sealed record NodeEvidence(ImmutableArray<ConnectionEnd> Pods, [property: JsonPropertyName("labels")] ImmutableArray<RecordedPod> LabeledPods,
     ImmutableArray<NodeFault> Faults, ImmutableArray<ObjectChange> Changes, ImmutableArray<ListenerScan> Scans, ImmutableArray<string> Gaps)
 {
     /// <summary>The latest record of the pod NAMESPACE/NAME; null if there is none.</summary>
-    public RecordedPod? FindPod(string? key) => Labels.Where(pod => $"{pod.Namespace}/{pod.Name}" == key).MaxBy(pod => pod.Last);
+    public RecordedPod? FindPod(string? key) => LabeledPods.Where(pod => $"{pod.Namespace}/{pod.Name}" == key).MaxBy(pod => pod.Last);
 }
 
 /// <summary>The connection attempts in one node's flow records.</summary>

@@ -8,9 +8,9 @@ namespace Fabric.Diagnosis;
 /// <summary>A Service and its endpoints over a time range.</summary>
 /// <param name="RecordedSince">Null if the node records no Services.</param>
 /// <param name="Versions">Oldest first; empty if there was no such Service.</param>
-/// <param name="Others">Suggestions if the Service was not found: the namespace's other Services, and those with the same name elsewhere.</param>
+/// <param name="Suggestions">Suggestions if the Service was not found: the namespace's other Services, and those with the same name elsewhere.</param>
 public sealed record ServiceTimeline(DateTimeOffset? RecordedSince, ImmutableArray<ServiceVersion> Versions, ImmutableArray<EndpointPeriod> Endpoints,
-    ImmutableArray<ObjectChange> Changes, [property: JsonPropertyName("others")] ImmutableArray<string> Others)
+    ImmutableArray<ObjectChange> Changes, [property: JsonPropertyName("others")] ImmutableArray<string> Suggestions)
 {
     /// <summary>Whether a flow's client asked for this Service, other than by a node port. Services may share a LoadBalancer IP.</summary>
     public bool IsAddressedBy(TrafficFlow flow) => Versions.Any(version => flow.Service switch

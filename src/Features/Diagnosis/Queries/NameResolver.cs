@@ -135,7 +135,7 @@ internal sealed class NameResolver(EvidenceSource source)
     }
 
     private async Task<IEnumerable<ConnectionEnd>> ReadPodsAsync(IEnumerable<NodeName> nodes, ImmutableArray<string> namespaces) =>
-        (await source.QueryAsync(nodes, EvidenceRoutes.Pods, _ => source.Range with { Namespaces = namespaces })).Values.SelectMany(answer => answer.Pods);
+        (await source.QueryAsync(nodes, EvidenceRoutes.Pods, _ => source.Range with { Namespaces = namespaces })).Values.SelectMany(result => result.Pods);
 
     private async Task<ResolvedEndpoint?> FindServiceByIpAsync(IpAddress address, ushort? port)
     {
@@ -230,7 +230,7 @@ internal sealed class NameResolver(EvidenceSource source)
             .Select(pod => pod.Pod).OfType<string>().ToList();
         var services = await TimelineAsync(name);
         var knownNames = pods.Select(Workloads.FromPodName).Concat(name.Kind is EndpointKind.Any or EndpointKind.Pod ? pods : [])
-            .Concat((services?.Others ?? []).Concat(services?.Versions.Select(v => v.Service.Key) ?? [])
+            .Concat((services?.Suggestions ?? []).Concat(services?.Versions.Select(v => v.Service.Key) ?? [])
                 .Select(key => key.Replace("/", "/svc/", StringComparison.Ordinal)));
         var description = name.Kind switch
         {

@@ -95,7 +95,7 @@ internal sealed class ConnectionDiagnosis(EvidenceSource source, RoutePlan plan,
             .Where(incident => domain is not null || !_successes.Exists(success => PeriodOf(incident).Contains(success.Time, -Attempt.Tolerance)))
             .Select(incident => incident with
             {
-                Reason = $"its DNS lookup fails: {incident.Reason}", IsOfLookup = true,
+                Reason = $"its DNS lookup fails: {incident.Reason}", IsDnsFailure = true,
                 Evidence = incident.Evidence.Insert(0, $"The lookup is {DiagnosisText.List(incident.Connections)}."),
             })
             .Concat(DnsDiagnosis.ErrorIncidents(errors, _successes, source.EndTime));
@@ -132,14 +132,14 @@ internal sealed class ConnectionDiagnosis(EvidenceSource source, RoutePlan plan,
         var passed = _activeRoutes.SelectMany(route => route.Attempts.Where(p => p.Attempt.IsSuccess && route.Findings.Exists(f =>
             f is { Cause: Cause.Policy or Cause.Dropped, Period.IsOpen: true } && f.Leg == p.Leg
             && f.Period.Contains(p.Attempt.Time, -2 * Attempt.Tolerance)))).ToList();
-        if (incident is { Cause: Cause.Policy or Cause.Dropped, IsOfLookup: false } && passed.Count > 0)
+        if (incident is { Cause: Cause.Policy or Cause.Dropped, IsDnsFailure: false } && passed.Count > 0)
         {
             var last = DiagnosisText.Time(passed.Max(p => p.Attempt.Time));
             return (DiagnosisStatus.Partly, $"{From} still reached {To} at {last}, although {incident.PeriodText} {incident.Reason}. Run fabric verify.");
         }
         var lookupRoutes = lookups.SelectMany(lookup => lookup.Routes).Where(route => route.Client.Period.IsOpen).ToList();
         return _activeRoutes.TrueForAll(FailsCompletely) && !plan.IsTruncated || incident.Cause == Cause.Lookup
-            || incident.IsOfLookup && lookupRoutes.TrueForAll(FailsCompletely)
+            || incident.IsDnsFailure && lookupRoutes.TrueForAll(FailsCompletely)
             ? (DiagnosisStatus.Fails, $"{From} can't reach {To} {incident.PeriodText}: {incident.Reason}.")
             : (DiagnosisStatus.Partly, $"Some connections from {From} to {To} fail {incident.PeriodText}: {incident.Reason}.");
     }

@@ -45,7 +45,7 @@ public sealed record Incident(Cause Cause, string Reason, DateTimeOffset? From, 
 {
     /// <summary>Whether it affected the DNS lookup rather than the connection itself.</summary>
     [JsonPropertyName("isOfLookup")]
-    public bool IsOfLookup { get; init; }
+    public bool IsDnsFailure { get; init; }
 
     /// <summary>Whether clients tried meanwhile, even if <see cref="Attempts"/> can't count them.</summary>
     [JsonIgnore]

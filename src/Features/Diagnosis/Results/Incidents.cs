@@ -89,8 +89,8 @@ internal static class Incidents
         var failures = parts.SelectMany(part => part.Finding.Failures).ToList();
         var successes = parts.SelectMany(part => part.Route.Attempts.Where(p => p.Attempt.IsSuccess && part.Finding.AppliesTo(p.Leg)), (_, p) => p.Attempt)
             .ToList();
-        var meanwhile = Attempt.CountDistinct(successes.Where(attempt => period.Contains(attempt.Time, -Attempt.Tolerance)));
-        var before = Attempt.CountDistinct(successes.Where(attempt => attempt.Time - period.From < Attempt.Tolerance && attempt.Time < period.To));
+        var successesDuring = Attempt.CountDistinct(successes.Where(attempt => period.Contains(attempt.Time, -Attempt.Tolerance)));
+        var successesBefore = Attempt.CountDistinct(successes.Where(attempt => attempt.Time - period.From < Attempt.Tolerance && attempt.Time < period.To));
         var outcome = parts[0].Finding.Cause == Cause.Policy
             ? "denied"
             : DiagnosisText.List(failures.Select(a => a.Outcome is { } o ? TrafficOutcomes.NameOf(o) : "denied"), "or");
@@ -105,8 +105,8 @@ internal static class Incidents
             _ => "No failed attempt was recorded.",
         };
         return parts[0].Finding.Cause == Cause.Mtu ? failed : failed
-            + (before > 0 ? $" {DiagnosisText.Count(before, "attempt")} succeeded before." : "")
-            + (meanwhile > 0 ? $" {DiagnosisText.Count(meanwhile, "attempt")} succeeded meanwhile." : "");
+            + (successesBefore > 0 ? $" {DiagnosisText.Count(successesBefore, "attempt")} succeeded before." : "")
+            + (successesDuring > 0 ? $" {DiagnosisText.Count(successesDuring, "attempt")} succeeded meanwhile." : "");
     }
 
     private sealed record RouteFinding(RoutePlan Plan, ClientRoute Route, Finding Finding);

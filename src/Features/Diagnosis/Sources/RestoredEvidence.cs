@@ -48,7 +48,7 @@ internal sealed class RestoredEvidence(RestoredNode node, DateTimeOffset? leftAt
     {
         (PodList first, PodList second) => (T)(object)new PodList(MergePods(first.Pods, second.Pods, start)),
         (ResolvedName first, ResolvedName second) => (T)(object)new ResolvedName([.. first.Answers, .. second.Answers]),
-        (NodeEvidence first, NodeEvidence second) => (T)(object)new NodeEvidence(MergePods(first.Pods, second.Pods, start), second.Labels,
+        (NodeEvidence first, NodeEvidence second) => (T)(object)new NodeEvidence(MergePods(first.Pods, second.Pods, start), second.LabeledPods,
             [.. first.Faults, .. second.Faults], [.. first.Changes, .. second.Changes], [.. first.Scans, .. second.Scans], first.Gaps),
         _ => later,
     };

@@ -58,7 +58,7 @@ internal sealed class TeamEvidence(TeamScope team, TeamContacts contacts)
     {
         var pods = FilterPods(node.Pods, query);
         var scans = node.Scans.Where(scan => pods.Any(pod => team.Owns(pod.Pod) && pod.Addresses.Contains(scan.Pod) && pod.Period.Contains(scan.At)));
-        return new NodeEvidence(pods, [.. node.Labels.Where(pod => pod.Namespace == team.Namespace && pod.Last >= team.Since)], node.Faults,
+        return new NodeEvidence(pods, [.. node.LabeledPods.Where(pod => pod.Namespace == team.Namespace && pod.Last >= team.Since)], node.Faults,
             FilterChanges(node.Changes), [.. scans], node.Gaps);
     }
 
@@ -86,6 +86,7 @@ internal sealed class TeamEvidence(TeamScope team, TeamContacts contacts)
         [.., var last] when team.Owns(last.Service.Key) =>
             new ServiceTimeline(timeline.RecordedSince, timeline.Versions, timeline.Endpoints, FilterChanges(timeline.Changes), []),
         [_, ..] when contacts.HasService(timeline) => RedactService(timeline, query.Name),
-        _ => new ServiceTimeline(timeline.RecordedSince, [], [], [], query.Namespaces.Contains(team.Namespace) ? [.. timeline.Others.Where(team.Owns)] : []),
+        _ => new ServiceTimeline(timeline.RecordedSince, [], [], [],
+            query.Namespaces.Contains(team.Namespace) ? [.. timeline.Suggestions.Where(team.Owns)] : []),
     };
 }

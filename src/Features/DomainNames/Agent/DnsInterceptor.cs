@@ -37,10 +37,10 @@ internal sealed class DnsInterceptor(DnsOptions options, DnsConnector connect, A
     private readonly AsyncSignal _wake = new();
     private readonly ChangeSignal _leaseRenewed = new();
     private (object? Rules, bool HasDomains) _rules;
-    private PolicyState _programmed = PolicyState.Empty;
+    private PolicyState _programmedPolicies = PolicyState.Empty;
     private long? _renewedAt;
     private bool _isLoaded, _hasRecovered, _isResyncDue;
-    private int _isWoken, _lost;
+    private int _isWoken, _droppedPackets;
 
     /// <summary>Receives how long each held packet was in the agent.</summary>
     public Action<TimeSpan>? Delivered { get; set; }
@@ -68,7 +68,7 @@ internal sealed class DnsInterceptor(DnsOptions options, DnsConnector connect, A
         if (ordering < projection.State.Ordering)
             return;
 
-        _programmed = projection.State.Policies;
+        _programmedPolicies = projection.State.Policies;
         WakeIfNeeded();
     }
 
@@ -164,9 +164,9 @@ internal sealed class DnsInterceptor(DnsOptions options, DnsConnector connect, A
             if (_isResyncDue)
                 await ResynchronizeAsync(channel, cancellationToken);
 
-            var renews = _renewedAt is not { } at || time.GetElapsedTime(at) >= s_renewInterval;
-            var batch = await ProcessBatchAsync(channel, renews, cancellationToken);
-            if (renews)
+            var renewsLease = _renewedAt is not { } at || time.GetElapsedTime(at) >= s_renewInterval;
+            var batch = await ProcessBatchAsync(channel, renewsLease, cancellationToken);
+            if (renewsLease)
             {
                 _renewedAt = time.GetTimestamp();
                 _leaseRenewed.Raise();
@@ -180,8 +180,8 @@ internal sealed class DnsInterceptor(DnsOptions options, DnsConnector connect, A
     private async Task<DnsBatch> ProcessBatchAsync(IDnsChannel channel, bool renewsLease, CancellationToken cancellationToken)
     {
         var now = time.GetUtcNow();
-        learner.Update(projection.State, _programmed, now);
-        learner.Statistics.Unread += Interlocked.Exchange(ref _lost, 0);
+        learner.Update(projection.State, _programmedPolicies, now);
+        learner.Statistics.Unread += Interlocked.Exchange(ref _droppedPackets, 0);
         Volatile.Write(ref _isWoken, 0);
         for (var count = _queue.Count; count > 0 && _queue.TryDequeue(out var received); count--)
             learner.Receive(received);
@@ -200,7 +200,7 @@ internal sealed class DnsInterceptor(DnsOptions options, DnsConnector connect, A
     {
         var flows = await channel.DumpAsync(cancellationToken);
         var now = time.GetUtcNow();
-        learner.Update(projection.State, _programmed, now);
+        learner.Update(projection.State, _programmedPolicies, now);
         if (!_hasRecovered)
             learner.Recover(flows, now);
 
@@ -252,7 +252,7 @@ internal sealed class DnsInterceptor(DnsOptions options, DnsConnector connect, A
     {
         if (_queue.Count >= MaxQueued)
         {
-            Interlocked.Increment(ref _lost);
+            Interlocked.Increment(ref _droppedPackets);
             return;
         }
         _losses.OnPacketReceived(packet);

@@ -36,10 +36,10 @@ internal sealed class DnsStatus(DnsInterceptor interceptor, AnswerLearner learne
                 $"pod {pod} resolves allowed names with {resolver}, which is not a trusted resolver: use the cluster's DNS, or add it to --dns-resolvers");
         }
 
-        if (learner.Statistics.LastEviction is var (evictedAt, evictingPod, limit) && now - evictedAt < s_reportDuration)
+        if (learner.Statistics.LastEviction is var (evictedAt, affectedPod, limit) && now - evictedAt < s_reportDuration)
         {
             yield return ("Evicting",
-                $"pod {evictingPod} has lost allowed addresses before they expired: "
+                $"pod {affectedPod} has lost allowed addresses before they expired: "
                 + $"raise --dns-max-{(limit == AnswerChange.EvictedByNames ? "names" : "addresses")}");
         }
 

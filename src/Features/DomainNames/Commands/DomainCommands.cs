@@ -25,11 +25,11 @@ internal sealed class DomainCommands : ICommandSource, IConditionCheck
         };
         var command = new StateCommand<DomainsResult>(tree.Common, DomainNamesFeature.Path, () => DomainsResultJson.Default.DomainsResult,
             (past, _, cancellationToken) => DomainsResult.ReadAsync(past, cancellationToken),
-            (answer, parsed, output) => Write(answer, parsed.GetValue(nameArgument), parsed.GetValue(tree.Common.Verbose), output))
+            (result, parsed, output) => Write(result, parsed.GetValue(nameArgument), parsed.GetValue(tree.Common.Verbose), output))
         {
-            Select = (parsed, answer) =>
-                parsed.GetValue(nameArgument) is { } name ? answer with { Answers = [.. answer.Answers.Where(FilterFor(name))] } : answer,
-            NamespaceView = new NamespaceView<DomainsResult>("no matching DNS answer is recorded", FilterForTeam, answer => answer.Answers.IsEmpty),
+            Select = (parsed, result) =>
+                parsed.GetValue(nameArgument) is { } name ? result with { Answers = [.. result.Answers.Where(FilterFor(name))] } : result,
+            NamespaceView = new NamespaceView<DomainsResult>("no matching DNS answer is recorded", FilterForTeam, result => result.Answers.IsEmpty),
         }.Create("domains", "Lists the DNS answers that this node's pods have received, and the rules that allow their names.");
         command.Add(nameArgument);
         tree.AllowTeams(command, "--namespace", "--at", "--node", "--all-nodes");
@@ -37,8 +37,8 @@ internal sealed class DomainCommands : ICommandSource, IConditionCheck
     }
 
     /// <summary>Keeps only the answers that a team (a namespace-scoped user) may see.</summary>
-    private static DomainsResult FilterForTeam(DomainsResult node, TeamScope team) => new(node.At, node.Node, node.Resolvers,
-        [.. node.Answers.Where(entry => team.Owns(entry.Pod) && entry.Answer.At >= team.Since)], TeamScope.RedactAsOf(node.AsOf));
+    private static DomainsResult FilterForTeam(DomainsResult result, TeamScope team) => new(result.At, result.Node, result.Resolvers,
+        [.. result.Answers.Where(entry => team.Owns(entry.Pod) && entry.Answer.At >= team.Since)], TeamScope.RedactAsOf(result.AsOf));
 
     private static Func<DomainEntry, bool> FilterFor(string text)
     {
@@ -47,26 +47,26 @@ internal sealed class DomainCommands : ICommandSource, IConditionCheck
             : entry => entry.Pod == text || entry.Answer.Names.Any(name => DomainPattern.Matches(pattern, name));
     }
 
-    private static void Write(DomainsResult a, string? selected, bool isVerbose, TextWriter output)
+    private static void Write(DomainsResult result, string? selected, bool isVerbose, TextWriter output)
     {
         var now = DateTimeOffset.UtcNow;
         var table = new Table(["POD", "NAME", "ADDRESS", "STATUS", "EXPIRES", .. isVerbose ? ["ANSWERED", "TTL", "ALIASES"] : Array.Empty<string>(),
             "RESOLVER", "RULES"]);
-        foreach (var (pod, answer, rules) in a.Answers)
+        foreach (var (pod, answer, rules) in result.Answers)
         {
             string[] details = isVerbose ? [Humanize.Time(answer.At, now), $"{answer.TtlSeconds} s", Humanize.List(answer.Aliases)] : [];
             table.Add([pod, answer.Name, $"{answer.Address}", EnumNames.Of(answer.Status), Humanize.Time(answer.Expires, now), .. details,
                 answer.Resolver?.ToString(), string.Join("; ", rules)]);
         }
 
-        if (!a.Answers.IsEmpty)
+        if (!result.Answers.IsEmpty)
             table.Write(output);
         else if (selected is not null)
-            output.Write($"no DNS answer on {a.Node} matches {selected}\n");
+            output.Write($"no DNS answer on {result.Node} matches {selected}\n");
         else
-            output.Write($"no DNS answers on {a.Node}. The agent reads those of pods whose rules have domain names, and all with --dns-records on\n");
+            output.Write($"no DNS answers on {result.Node}. The agent reads those of pods whose rules have domain names, and all with --dns-records on\n");
 
-        if (a.Resolvers is { IsEmpty: false } resolvers)
+        if (result.Resolvers is { IsEmpty: false } resolvers)
             output.Write($"\ntrusted resolvers: {string.Join(", ", resolvers)}\n");
     }
 }

@@ -30,7 +30,7 @@ public sealed record PodAnswersChanged(
     ImmutableArray<DnsAnswerKey> Evicted,
     ImmutableArray<DnsAnswerKey> Forgotten)
 {
-    public bool Has(IpAddress address) => Set.Any(a => a.Address == address) || Evicted.Concat(Forgotten).Any(key => key.Address == address);
+    public bool ContainsAddress(IpAddress address) => Set.Any(a => a.Address == address) || Evicted.Concat(Forgotten).Any(key => key.Address == address);
 }
 
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, RespectNullableAnnotations = true)]

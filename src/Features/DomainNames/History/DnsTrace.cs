@@ -43,22 +43,22 @@ internal sealed class DnsTrace : ITraceStep
         return trace with { Verdict = new TraceVerdict.Sent([new TraceOutput(port, last.After, hold)]) };
     }
 
-    public PacketOutcome Explain(PacketOutcome end, Packet packet, TracedEndpoints ends) =>
-        end is PacketOutcome.Dropped { PolicyVerdict: not null, Explanation: { } explanation } dropped
+    public PacketOutcome Explain(PacketOutcome outcome, Packet packet, TracedEndpoints ends) =>
+        outcome is PacketOutcome.Dropped { PolicyVerdict: not null, Explanation: { } explanation } dropped
         && DnsExplanation.Of(dropped.Node, ends)?.Remedy is { } remedy
-            ? dropped with { Explanation = explanation with { Remedy = remedy } } : end;
+            ? dropped with { Explanation = explanation with { Remedy = remedy } } : outcome;
 
     public string? Describe(Flow flow, PastNode node, TracedEndpoints? ends) => flow.Cookie == DnsLayout.Cookie ? "the running agent" : null;
 
     public async Task<string?> GetNoteAsync(
         Exchange exchange, IReadOnlyDictionary<NodeName, NodeHistory> histories, DateTimeOffset at, CancellationToken cancellationToken) =>
-        exchange is { Ends: { } ends, Packet.Hops: [{ Node: var node }, ..] } && DnsExplanation.Of(node, ends) is { } name
-            ? await name.DescribeAsync(histories[node.Name], at, cancellationToken) : null;
+        exchange is { Ends: { } ends, Packet.Hops: [{ Node: var node }, ..] } && DnsExplanation.Of(node, ends) is { } explanation
+            ? await explanation.DescribeAsync(histories[node.Name], at, cancellationToken) : null;
 
     public bool IsAffectedBy(IEvent e, PastNode before, PastNode after, Exchange last, PacketQuery query) =>
         e is DnsAnswersChanged change && last.Ends is { Source: { } source } ends
         && (change.Gone.Contains(source)
-            || change.Pods.Any(pod => pod.Attachment == source && DnsExplanation.AddressesOf(after, ends.Connection).Any(pod.Has)));
+            || change.Pods.Any(pod => pod.Attachment == source && DnsExplanation.AddressesOf(after, ends.Connection).Any(pod.ContainsAddress)));
 
     /// <summary>The DNS answers that changed a verdict. One event has many answers, so the cause names only those of the packet.</summary>
     public CauseChain? CauseOf(VerdictFlip flip)

@@ -11,17 +11,17 @@ namespace Fabric.DomainNames;
 public sealed record DomainsResult(
     DateTimeOffset At, NodeName Node, ImmutableArray<IpAddress>? Resolvers, ImmutableArray<DomainEntry> Answers, AsOfInfo? AsOf) : IPointInTimeResult
 {
-    public static DomainsResult Of(TimestampedState at, DnsState dns, ImmutableArray<IpAddress>? resolvers) => new(at.At, at.Node, resolvers,
+    public static DomainsResult Of(TimestampedState snapshot, DnsState dns, ImmutableArray<IpAddress>? resolvers) => new(snapshot.At, snapshot.Node, resolvers,
         [
             .. from pod in dns.Pods
-               where at.State.Ports.ContainsKey(pod.Key)
-               let rules = (at.State.Policies.Pods.GetValueOrDefault(pod.Value.Pod)?.Rules ?? [])
-                   .Select(r => at.State.Policies.Rules.GetValueOrDefault(r.Rule)).OfType<PolicyRule>().ToLookup(rule => rule.Domain)
+               where snapshot.State.Ports.ContainsKey(pod.Key)
+               let rules = (snapshot.State.Policies.Pods.GetValueOrDefault(pod.Value.Pod)?.Rules ?? [])
+                   .Select(r => snapshot.State.Policies.Rules.GetValueOrDefault(r.Rule)).OfType<PolicyRule>().ToLookup(rule => rule.Domain)
                from answer in pod.Value.All
                orderby pod.Value.Pod, answer.Name, answer.Address
                select new DomainEntry(pod.Value.Pod, answer,
                    [.. answer.Names.SelectMany(DomainPattern.Matching).SelectMany(pattern => rules[pattern]).Select(rule => $"{rule}").Distinct()]),
-        ], at.AsOf);
+        ], snapshot.AsOf);
 
     /// <exception cref="HistoryException">The journal of DNS answers does not go back that far.</exception>
     public static async Task<DomainsResult> ReadAsync(HistoricalResults past, CancellationToken cancellationToken)

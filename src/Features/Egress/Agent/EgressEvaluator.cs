@@ -25,8 +25,8 @@ internal static class EgressEvaluator
     public static EgressChanged ComputeChange(EgressState state, EgressObjects cluster, ImmutableArray<PodRef> pods, IPodLabels labels)
     {
         var objects = cluster.All;
-        ImmutableArray<EgressPath> paths = [.. objects.Select(o => o.Path).Where(w => !w.Equals(state.Ways.GetValueOrDefault(w.Number)))];
-        ImmutableArray<EgressNumber> removed = [.. state.Ways.Keys.Except(objects.Select(o => o.Path.Number))];
+        ImmutableArray<EgressPath> paths = [.. objects.Select(o => o.Path).Where(p => !p.Equals(state.Paths.GetValueOrDefault(p.Number)))];
+        ImmutableArray<EgressNumber> removed = [.. state.Paths.Keys.Except(objects.Select(o => o.Path.Number))];
         // Without an egress object, no pod needs to be evaluated.
         ImmutableArray<PodEgress> evaluated = objects.IsEmpty ? [] :
         [
@@ -35,9 +35,9 @@ internal static class EgressEvaluator
                 .Where(entry => entry != state.Pods.GetValueOrDefault(entry.Key)),
         ];
         var present = objects.IsEmpty ? [] : pods.Select(p => p.ToString()).ToHashSet(StringComparer.Ordinal);
-        ImmutableArray<string> freed = [.. state.Pods.Keys.Where(p => !present.Contains(p))];
+        ImmutableArray<string> removedPods = [.. state.Pods.Keys.Where(p => !present.Contains(p))];
         ImmutableArray<IpAddress> services = objects.IsEmpty ? [] : cluster.Services;
-        return new EgressChanged(DescribeCause(paths, removed, state, evaluated, freed), paths, removed, evaluated, freed)
+        return new EgressChanged(DescribeCause(paths, removed, state, evaluated, removedPods), paths, removed, evaluated, removedPods)
         {
             Services = services.SequenceEqual(state.Services) ? null : services,
         };
@@ -57,10 +57,10 @@ internal static class EgressEvaluator
     }
 
     private static string DescribeCause(ImmutableArray<EgressPath> paths, ImmutableArray<EgressNumber> removed, EgressState state,
-        ImmutableArray<PodEgress> pods, ImmutableArray<string> freed) => paths is [var path, ..] ? $"EgressAddress {path.Name} changed"
-        : removed is [var gone, ..] ? $"EgressAddress {state.Ways[gone].Name} was deleted"
+        ImmutableArray<PodEgress> pods, ImmutableArray<string> removedPods) => paths is [var path, ..] ? $"EgressAddress {path.Name} changed"
+        : removed is [var gone, ..] ? $"EgressAddress {state.Paths[gone].Name} was deleted"
         : pods is [var pod, ..] ? $"Pod {pod.Pod} changed"
-        : freed is [var first, ..] ? $"Pod {first} is gone"
+        : removedPods is [var first, ..] ? $"Pod {first} is gone"
         : "Services have other addresses";
 }
 

@@ -20,7 +20,7 @@ internal sealed class EgressRedirector(NodeName self, IEgressSource cluster, Clu
         {
             var version = cluster.Changes.Count;
             var localIps = (cluster.Read()?.All ?? [])
-                .SelectMany(o => o.Path.Exits.Where(e => e.Node == self).Select(e => (o.Path.Number, e.Address.IsV6))).ToList();
+                .SelectMany(o => o.Path.EgressIps.Where(e => e.Node == self).Select(e => (o.Path.Number, e.Address.IsV6))).ToList();
             var absent = localIps.Count == 0 ? [] : link.AbsentMembers.ToList();
             if (absent.Count == 0)
             {

@@ -29,14 +29,14 @@ internal sealed class ClusterEgress(StreamFollower<Egresses.State> stream, Clust
             return null;
         if (egresses.Objects.IsEmpty)
             return s_none;
-        var addressesByUid = addresses.Held.SelectMany(h => h.Value.Select(use => (use.Holder.Uid, Address: h.Key)))
+        var addressesByUid = addresses.Allocations.SelectMany(h => h.Value.Select(use => (use.Owner.Uid, Address: h.Key)))
             .ToLookup(h => h.Uid, h => h.Address, StringComparer.Ordinal);
         return new EgressObjects(
         [
             .. egresses.Objects.Values.Select(o => new EgressObject(
                 new EgressPath(o.Number, o.Name,
-                    [.. addressesByUid[o.Uid].Select(a => new EgressIpAssignment(a, assignments.Places.GetValueOrDefault(a)?.Node))]),
+                    [.. addressesByUid[o.Uid].Select(a => new EgressIpAssignment(a, assignments.ByAddress.GetValueOrDefault(a)?.Node))]),
                 SelectorText.ReadScope(o.Pods), o.Since)),
-        ], [.. addresses.Held.Where(h => !h.Value.Any(use => egresses.Find(use.Holder.Uid) is not null)).Select(h => h.Key)]);
+        ], [.. addresses.Allocations.Where(h => !h.Value.Any(use => egresses.Find(use.Owner.Uid) is not null)).Select(h => h.Key)]);
     }
 }

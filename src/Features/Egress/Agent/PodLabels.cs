@@ -71,16 +71,16 @@ public sealed class PodLabels(IKubernetesApi api, KnownPods knownPods, KnownName
         var backoff = new Backoff(MaxBackoff);
         while (true)
         {
-            var (seen, synced) = (_neededChanged.Count, knownPods.CacheChanged.Count);
+            var (neededVersion, cacheVersion) = (_neededChanged.Count, knownPods.CacheChanged.Count);
             if (knownPods.All is null)
             {
-                await knownPods.CacheChanged.WaitAsync(synced, cancellationToken);
+                await knownPods.CacheChanged.WaitAsync(cacheVersion, cancellationToken);
                 continue;
             }
             var unknown = _needed.Where(p => Find(p) is null).ToList();
             if (unknown.Count == 0)
             {
-                await _neededChanged.WaitAsync(seen, cancellationToken);
+                await _neededChanged.WaitAsync(neededVersion, cancellationToken);
                 continue;
             }
             TimeSpan wait;

@@ -6,17 +6,17 @@ using Fabric.Messages;
 namespace Fabric.Egress;
 
 /// <summary>A change of the egress IPs that a node's pods use, or of the nodes that hold them.</summary>
-/// <param name="Because">The cause, as a sentence: "EgressAddress billing changed".</param>
-/// <param name="Ways">The egress paths of new and changed EgressAddress objects. A changed object keeps its number.</param>
-/// <param name="RemovedWays">The numbers of deleted EgressAddress objects.</param>
+/// <param name="Reason">The cause, as a sentence: "EgressAddress billing changed".</param>
+/// <param name="Paths">The egress paths of new and changed EgressAddress objects. A changed object keeps its number.</param>
+/// <param name="RemovedPaths">The numbers of deleted EgressAddress objects.</param>
 /// <param name="Pods">The new egress settings of these pods.</param>
-/// <param name="FreedPods">The keys of pods that are gone.</param>
+/// <param name="RemovedPods">The keys of pods that are gone.</param>
 public sealed record EgressChanged(
-    [property: Redact(Sensitive.Description), JsonPropertyName("because")] string Because,
-    [property: JsonPropertyName("ways")] ImmutableArray<EgressPath> Ways,
-    [property: JsonPropertyName("removedWays")] ImmutableArray<EgressNumber> RemovedWays,
+    [property: Redact(Sensitive.Description), JsonPropertyName("because")] string Reason,
+    [property: JsonPropertyName("ways")] ImmutableArray<EgressPath> Paths,
+    [property: JsonPropertyName("removedWays")] ImmutableArray<EgressNumber> RemovedPaths,
     ImmutableArray<PodEgress> Pods,
-    [property: Redact(Sensitive.PodKey), JsonPropertyName("freedPods")] ImmutableArray<string> FreedPods) : FeatureEvent, IInterningEvent, IPodEvent
+    [property: Redact(Sensitive.PodKey), JsonPropertyName("freedPods")] ImmutableArray<string> RemovedPods) : FeatureEvent, IInterningEvent, IPodEvent
 {
     /// <summary>
     /// All allocated LoadBalancer IPs, sorted. They are not external destinations, and the pod's own node forwards to them. Null if unchanged.
@@ -30,29 +30,29 @@ public sealed record EgressChanged(
     public static PersistenceId Stream(NodeName node) => new(StreamKind, node.Value);
 
     [JsonIgnore]
-    public bool IsEmpty => Ways.IsEmpty && RemovedWays.IsEmpty && Pods.IsEmpty && FreedPods.IsEmpty && Services is null;
+    public bool IsEmpty => Paths.IsEmpty && RemovedPaths.IsEmpty && Pods.IsEmpty && RemovedPods.IsEmpty && Services is null;
 
     /// <summary>The cause texts that flow cookies refer to by id. These events carry them, because the flows are derived directly from them.</summary>
     [JsonIgnore]
     public ImmutableArray<(long Id, string Text)> Texts =>
-        [.. Ways.Select(w => w.Owner).Append(Source).Select(CookieCause.Of).Select(cause => (cause.Id, cause.Text))];
+        [.. Paths.Select(path => path.Owner).Append(Source).Select(CookieCause.Of).Select(cause => (cause.Id, cause.Text))];
 
     public override string Summarize()
     {
-        var details = Ways.Select(w => w.ToString()).ToList();
-        if (Pods.Length + FreedPods.Length is > 0 and var pods)
+        var details = Paths.Select(path => path.ToString()).ToList();
+        if (Pods.Length + RemovedPods.Length is > 0 and var pods)
             details.Add(string.Create(CultureInfo.InvariantCulture, $"{pods} pod{(pods == 1 ? "" : "s")}"));
-        return details.Count == 0 ? Because : $"{Because}: {string.Join("; ", details)}";
+        return details.Count == 0 ? Reason : $"{Reason}: {string.Join("; ", details)}";
     }
 
-    public bool IsAbout(string pod) => Pods.Any(p => p.Key == pod) || FreedPods.Contains(pod);
+    public bool IsAbout(string pod) => Pods.Any(p => p.Key == pod) || RemovedPods.Contains(pod);
 }
 
 /// <summary>Where the pods of an egress object leave the cluster.</summary>
 /// <param name="Name">The object's name.</param>
-/// <param name="Exits">The egress IPs and their nodes, at most one per IP family. Its pods' egress traffic of another family is dropped.</param>
+/// <param name="EgressIps">The egress IPs and their nodes, at most one per IP family. Its pods' egress traffic of another family is dropped.</param>
 public sealed record EgressPath(EgressNumber Number, [property: Redact(Sensitive.Identifier)] string Name,
-    [property: JsonPropertyName("exits")] ImmutableArray<EgressIpAssignment> Exits)
+    [property: JsonPropertyName("exits")] ImmutableArray<EgressIpAssignment> EgressIps)
 {
     /// <summary>The kind of <see cref="Owner"/>.</summary>
     public const string OwnerKind = "egress-address";
@@ -61,15 +61,15 @@ public sealed record EgressPath(EgressNumber Number, [property: Redact(Sensitive
     [JsonIgnore]
     public PersistenceId Owner => new(OwnerKind, Name);
 
-    public EgressIpAssignment? EgressIpOf(bool isV6) => Exits.FirstOrDefault(e => e.Address.IsV6 == isV6);
+    public EgressIpAssignment? EgressIpOf(bool isV6) => EgressIps.FirstOrDefault(e => e.Address.IsV6 == isV6);
 
     // An ImmutableArray compares by reference, and this is a value.
-    public bool Equals(EgressPath? other) => other is not null && (Number, Name) == (other.Number, other.Name) && Exits.SequenceEqual(other.Exits);
+    public bool Equals(EgressPath? other) => other is not null && (Number, Name) == (other.Number, other.Name) && EgressIps.SequenceEqual(other.EgressIps);
 
     public override int GetHashCode() => HashCode.Combine(Number, Name);
 
     public override string ToString() =>
-        $"EgressAddress {Name} {(Exits.IsEmpty ? "has no address" : $"leaves under {string.Join(" and ", Exits)}")}";
+        $"EgressAddress {Name} {(EgressIps.IsEmpty ? "has no address" : $"leaves under {string.Join(" and ", EgressIps)}")}";
 }
 
 /// <summary>An egress IP and its node.</summary>

@@ -26,7 +26,7 @@ public readonly record struct EgressNumber : IComparable<EgressNumber>, ICompara
     public ushort Value { get; }
 
     /// <summary>The tunnel key of egress packets.</summary>
-    public Vni Key => new(EgressLayout.ReplyKey.Value | Value);
+    public Vni TunnelKey => new(EgressLayout.ReplyKey.Value | Value);
 
     public static EgressNumber Parse(ReadOnlySpan<char> s, IFormatProvider? provider = null) =>
         TryParse(s, provider, out var result) ? result : throw new FormatException($"'{s}' is not a number from {Min} to {Max}");

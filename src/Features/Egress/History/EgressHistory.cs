@@ -10,7 +10,7 @@ internal sealed class EgressHistory : IFlowOwner, IDiffSource, IPortDetails
     public FlowKind Kind => EgressFeature.FlowKind;
 
     public IEnumerable<PersistenceId> OwnersIn(NodeState state, NodeName node) =>
-        [EgressChanged.Stream(node), .. state.Egress.Ways.Values.Select(w => w.Owner)];
+        [EgressChanged.Stream(node), .. state.Egress.Paths.Values.Select(p => p.Owner)];
 
     public string? Describe(PersistenceId owner) => owner.Kind switch
     {
@@ -27,22 +27,22 @@ internal sealed class EgressHistory : IFlowOwner, IDiffSource, IPortDetails
     public IEnumerable<StateItem> Items(NodeState state, NodeName node)
     {
         var stream = ClusterObserver.Id(EgressChanged.Stream(node));
-        foreach (var path in state.Egress.Ways.Values)
-            yield return new StateItem("egress address", path.Name, path.Name, [("addresses", string.Join(',', path.Exits))],
+        foreach (var path in state.Egress.Paths.Values)
+            yield return new StateItem("egress address", path.Name, path.Name, [("addresses", string.Join(',', path.EgressIps))],
                 new CauseSelector(stream, path.Name));
         foreach (var (key, pod) in state.Egress.Pods)
         {
-            if (pod.Number is { } number && state.Egress.Ways.GetValueOrDefault(number) is { } path)
+            if (pod.Number is { } number && state.Egress.Paths.GetValueOrDefault(number) is { } path)
                 yield return new StateItem("egress of pod", key, key, [("leaves by", $"EgressAddress {path.Name}")], new CauseSelector(stream, key), pod.Pod);
         }
     }
 
     public bool? IsAbout(IEvent e, string subject) => e is not EgressChanged change ? null
-        : change.Ways.Select(w => w.Name).Concat(change.Pods.Select(p => p.Key)).Concat(change.FreedPods).Contains(subject);
+        : change.Paths.Select(p => p.Name).Concat(change.Pods.Select(p => p.Key)).Concat(change.RemovedPods).Contains(subject);
 
     public PortEntry AddTo(PortEntry entry, PortState port, NodeState state) => EgressProperties.PortProperty.AddTo(entry,
         port.Request is { Virtual: null, UserBridge: null, Pod: { } pod } && state.Egress.FindPod(pod)?.Number is { } number
-            ? state.Egress.Ways.GetValueOrDefault(number) : null);
+            ? state.Egress.Paths.GetValueOrDefault(number) : null);
 }
 
 public static class EgressProperties

@@ -9,16 +9,16 @@ namespace Fabric.Egress;
 /// <summary>Explains egress IPs in <c>fabric trace</c>.</summary>
 internal sealed class EgressTrace : ITraceStep
 {
-    public PacketOutcome Explain(PacketOutcome end, Packet packet, TracedEndpoints ends) => end switch
+    public PacketOutcome Explain(PacketOutcome outcome, Packet packet, TracedEndpoints ends) => outcome switch
     {
         PacketOutcome.Dropped dropped when DropReasonOf(dropped.Node, dropped.Verdict, packet) is { } reason =>
             dropped with { Explanation = new(reason, "kubectl describe egressaddresses shows the reason") },
         PacketOutcome.ToHost host when DescribeSentToHost(host.Node, packet) is { } nextAction => host with { NextAction = nextAction },
         PacketOutcome.SentToPeer sent when DescribeSentToPeer(sent.Node, packet) is { } nextAction => sent with { NextAction = nextAction },
-        _ => end,
+        _ => outcome,
     };
 
-    public Packet AdjustReply(PacketOutcome end, Packet sent, Packet reply) => end switch
+    public Packet AdjustReply(PacketOutcome outcome, Packet sent, Packet reply) => outcome switch
     {
         // The sender's MAC was only a mark for the host, which replies to the virtual router.
         PacketOutcome.ToHost host when DescribeSentToHost(host.Node, sent) is not null => reply.With(OxmField.EthDst, VirtualMac.Value.Bits),
@@ -50,18 +50,18 @@ internal sealed class EgressTrace : ITraceStep
         if (flow.Match.Find(EgressLayout.Number.Field) is not { } number || PathOf(node, (ushort)number.Value) is not { } path)
             return null;
         var isV6 = IsV6(packet);
-        return path.EgressIpOf(isV6) is not { } exit ? $"EgressAddress {path.Name} has no {(isV6 ? "IPv6" : "IPv4")} address"
-            : exit.Node is null ? $"no node has {exit.Address} of EgressAddress {path.Name}"
-            : $"{node.Name} can't reach node {exit.Node}, which has {exit.Address} of EgressAddress {path.Name}";
+        return path.EgressIpOf(isV6) is not { } egressIp ? $"EgressAddress {path.Name} has no {(isV6 ? "IPv6" : "IPv4")} address"
+            : egressIp.Node is null ? $"no node has {egressIp.Address} of EgressAddress {path.Name}"
+            : $"{node.Name} can't reach node {egressIp.Node}, which has {egressIp.Address} of EgressAddress {path.Name}";
     }
 
     private static string? DescribeEgressIp(PastNode node, ushort number, Packet packet) =>
-        PathOf(node, number) is { } path && path.EgressIpOf(IsV6(packet)) is { } exit
-            ? $"leaves the cluster with the source address {exit.Address} of EgressAddress {path.Name}"
+        PathOf(node, number) is { } path && path.EgressIpOf(IsV6(packet)) is { } egressIp
+            ? $"leaves the cluster with the source address {egressIp.Address} of EgressAddress {path.Name}"
             : null;
 
     private static EgressPath? PathOf(PastNode node, ushort number) =>
-        number is >= EgressNumber.Min and <= EgressNumber.Max ? node.State.Egress.Ways.GetValueOrDefault(new EgressNumber(number)) : null;
+        number is >= EgressNumber.Min and <= EgressNumber.Max ? node.State.Egress.Paths.GetValueOrDefault(new EgressNumber(number)) : null;
 
     private static bool IsV6(Packet packet) => (ushort)packet[OxmField.EthType] == 0x86dd;
 }

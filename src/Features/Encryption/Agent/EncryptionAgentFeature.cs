@@ -34,7 +34,7 @@ public sealed class EncryptionAgentFeature : AgentFeature
     public override IFlowSource NewFlowSource(NodeOptions options) => new PlaintextFlows(options.Encryption.Mode == EncryptionMode.Strict);
 
     public override void AddServices(IServiceCollection services, NodeOptions options) => services
-        .AddClusterStream(ClusterKeys.Stream, inUse: KeysInUse.Of)
+        .AddClusterStream(ClusterKeys.Stream, inUse: ClusterKeysRecovery.FromNodeState)
         .AddSingletonController((_, term) => new ClusterKeysController(term))
         .AddSingleton<HandshakeTracker>().AddSingleton<FirewallMonitor>().AddSingleton<KeyRing>().AddSingleton<ModeSelector>().AddSingleton<EncryptionJournal>()
         .AddPart<EncryptionController>().AddPart<KeyPublisher>().AddPart<EncryptionMtuReconciler>()

@@ -14,7 +14,7 @@ namespace Fabric.Encryption.Agent;
 /// <summary>Reconciles the kernel's WireGuard state with the options, the cluster's keys and the observed handshakes.</summary>
 /// <remarks>Each pass reads the kernel, plans, applies, and journals the result. Lives on the event loop.</remarks>
 internal sealed class EncryptionController(NodeParameters node, NodeProjection projection, ClusterLink cluster, StreamFollower<ClusterKeys.State> published,
-    IWireGuard wireGuard, KeyRing keys, HandshakeTracker sessions, FirewallMonitor firewall, ModeSelector modes, EncryptionJournal journal,
+    IWireGuard wireGuard, KeyRing keys, HandshakeTracker handshakes, FirewallMonitor firewall, ModeSelector modes, EncryptionJournal journal,
     HostNetworkWatch hostNetwork, TimeProvider time, ILogger<EncryptionController> log) : IAgentPart
 {
     /// <summary>The kernel does not report handshakes, so passes are frequent for a while after each change.</summary>
@@ -61,7 +61,7 @@ internal sealed class EncryptionController(NodeParameters node, NodeProjection p
         keys.Load();
         if (!node.Options.Encryption.IsOn && !Applied.IsInUse)
             return;
-        sessions.TrustedAfter = await journal.ReadEnabledSinceAsync(cancellationToken);
+        handshakes.TrustedAfter = await journal.ReadEnabledSinceAsync(cancellationToken);
         await TryReconcileAsync(isStarting: true, cancellationToken);
         if (node.Options.Encryption.Mode == EncryptionMode.Strict && modes.DelayReason is null && !Status.IsStrict && Fault is not null)
             throw new AgentException($"--encryption-strict: plaintext can't be refused: {Fault}");
@@ -117,12 +117,12 @@ internal sealed class EncryptionController(NodeParameters node, NodeProjection p
         // A new journal does not know the peers that the kernel still has.
         if (Applied.Keys.IsEmpty && !Status.Sessions.IsEmpty && (clusterKeys is null || !cluster.HasSynced))
             return null;
-        var planner = new EncryptionPlanner(node.Vteps, tunnels, sessions);
+        var planner = new EncryptionPlanner(node.Vteps, tunnels, handshakes);
         DetectInterruption(planner);
         var mode = modes.Select(Applied, Status, !keys.Keys.IsEmpty, clusterKeys);
         mode = isStarting && Applied.Mode > mode ? Applied.Mode : mode;
         if (mode == EncryptionMode.Off)
-            sessions.InvalidateHandshakes();
+            handshakes.InvalidateHandshakes();
         await keys.UpdateAsync(mode, clusterKeys, cancellationToken);
         var plan = planner.Plan(Applied, mode, [.. keys.Keys.Select(key => key.Key)], clusterKeys, Status);
         if (!isStarting && await journal.WriteDowngradesAsync(plan) is { } writeFault)
@@ -145,7 +145,7 @@ internal sealed class EncryptionController(NodeParameters node, NodeProjection p
             PlaintextDrops = (PlaintextDrops.Received + Increase(before.PlaintextDrops.Received, Status.PlaintextDrops.Received),
                 PlaintextDrops.Sent + Increase(before.PlaintextDrops.Sent, Status.PlaintextDrops.Sent));
         }
-        sessions.Observe(Status);
+        handshakes.Observe(Status);
         firewall.Observe(Status.Firewall);
 
         static long Increase(long from, long to) => to >= from ? to - from : to;

@@ -7,7 +7,7 @@ namespace Fabric.Encryption.Agent;
 /// <remarks>A node accepts every pair of keys, and sends with a newer one only after a handshake has shown that it works.</remarks>
 /// <param name="vteps">This node's tunnel endpoint addresses.</param>
 internal sealed class EncryptionPlanner(
-    ImmutableArray<IpAddress> vteps, ImmutableSortedDictionary<NodeName, TunnelEvent.TunnelOpened> tunnels, HandshakeTracker sessions)
+    ImmutableArray<IpAddress> vteps, ImmutableSortedDictionary<NodeName, TunnelEvent.TunnelOpened> tunnels, HandshakeTracker handshakes)
 {
     /// <param name="cluster">Null while the cluster store has not been read. The peers of <paramref name="current"/> are then kept.</param>
     public EncryptionState Plan(
@@ -55,8 +55,8 @@ internal sealed class EncryptionPlanner(
         var candidates = KeyPairs(keys, peer).Select(pair => new SessionKeys(pair.Own.PublicKey, pair.Peer.PublicKey));
         // Packets that are encrypted never fall back to plaintext, or blocking a port would be enough to read them.
         return mode == EncryptionMode.Strict || current is not null || IsProtected(peer.Peer, status)
-            ? candidates.FirstOrDefault(pair => pair == current || sessions.HasHandshake(pair)) ?? NewestKeyPair(keys, peer)
-            : candidates.FirstOrDefault(sessions.HasRecentHandshake);
+            ? candidates.FirstOrDefault(pair => pair == current || handshakes.HasHandshake(pair)) ?? NewestKeyPair(keys, peer)
+            : candidates.FirstOrDefault(handshakes.HasRecentHandshake);
     }
 
     private ImmutableArray<IpAddress> VtepsOf(NodeName peer) =>

@@ -7,7 +7,7 @@ using Fabric.Messages;
 namespace Fabric.Encryption.Agent;
 
 /// <summary>Encryption in <c>fabric status</c> and <c>fabric mesh</c>, in the node's NodeNetwork, and in the metrics.</summary>
-internal sealed class EncryptionStatus(NodeOptions options, EncryptionController controller, KeyPublisher publisher, KeyRing keys, HandshakeTracker sessions,
+internal sealed class EncryptionStatus(NodeOptions options, EncryptionController controller, KeyPublisher publisher, KeyRing keys, HandshakeTracker handshakes,
     FirewallMonitor firewall, ModeSelector modes, EncryptionJournal journal) : IStatusSource, IMetricSource
 {
     private const string Condition = EncryptionFeature.Condition;
@@ -26,7 +26,7 @@ internal sealed class EncryptionStatus(NodeOptions options, EncryptionController
             return agent.WithConditions(controller.Fault);
         }
         PeerSession[] timedOut =
-            [.. controller.Sessions.Where(session => session.HasKeepalive && sessions.HasTimedOut(session.Keys)).DistinctBy(session => session.Peer)];
+            [.. controller.Sessions.Where(session => session.HasKeepalive && handshakes.HasTimedOut(session.Keys)).DistinctBy(session => session.Peer)];
         var peers = agent.State.Tunnels.Keys.ToLookup(peer => controller.Misrouted.Contains(peer) ? PeerProtection.Dropped : state.ProtectionOf(peer));
         (string Reason, string? Message)[] all =
         [
@@ -93,7 +93,8 @@ internal sealed class EncryptionStatus(NodeOptions options, EncryptionController
             + $"and that UDP passes between port {options.Encryption.Port + first.Device} here and port {first.EndpointPort} of {first.Vteps[0]}";
 
     private string? ExplainOldKey() => keys.ObsoleteDuration > OverdueAfter && NodeList.Describe(
-        controller.Sessions.Where(session => session.OwnKey == keys.Keys[0].Key && sessions.IsInUse(session.Keys)).Select(s => s.Peer).Distinct()) is { } users
+        controller.Sessions.Where(session => session.OwnKey == keys.Keys[0].Key && handshakes.IsInUse(session.Keys))
+            .Select(s => s.Peer).Distinct()) is { } users
         ? $"the WireGuard key {keys.Keys[0].Key} can't be deleted while it is in use with {users}: check the agent there" : null;
 
     private sealed record MetricValues(

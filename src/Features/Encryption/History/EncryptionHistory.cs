@@ -24,18 +24,18 @@ internal sealed class EncryptionHistory : ITraceStep, IFlowOwner, IDiffSource
         : node.State.Encryption.IsInUse && sender?.State.Encryption.ProtectionOf(node.Name) != PeerProtection.Plaintext
             ? packet.With(OxmField.PktMark, DecryptedMark.Value) : packet.With(OxmField.PktMark, 0);
 
-    public PacketOutcome Explain(PacketOutcome end, Packet packet, TracedEndpoints ends) => end switch
+    public PacketOutcome Explain(PacketOutcome outcome, Packet packet, TracedEndpoints ends) => outcome switch
     {
         PacketOutcome.SentToPeer { Peer: { } peer, Path.IsTunneled: true } sent => sent.Node.State.Encryption.ProtectionOf(peer) switch
         {
             PeerProtection.Encrypted => sent with { Path = s_encrypted },
             PeerProtection.Dropped => new PacketOutcome.DroppedByHost(sent.Node, $"strict encryption has no WireGuard session with {peer}",
                 "switch encryption on at both nodes: fabric mesh shows which has no key"),
-            _ => end,
+            _ => outcome,
         },
         PacketOutcome.Dropped { Verdict.Flow: { } flow } dropped when Cookie.TryRead(flow.Cookie, out var cookie) && cookie.Kind == Kind =>
             dropped with { Explanation = new("strict encryption accepts other nodes' pod traffic only through WireGuard") },
-        _ => end,
+        _ => outcome,
     };
 
     public IEnumerable<StateItem> Items(NodeState state, NodeName node)

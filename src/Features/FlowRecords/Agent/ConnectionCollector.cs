@@ -8,14 +8,14 @@ namespace Fabric.FlowRecords.Agent;
 /// <summary>Reads kernel and userspace conntrack and denied packets, each as often as its cost allows. One thread at a time, off the event loop.</summary>
 internal sealed class ConnectionCollector(KernelConnections kernel, UserspaceConnections userspace, DeniedPackets denied, TimeProvider time)
 {
-    private (long At, TimeSpan Duration)? _kernelListed, _userspaceListed;
-    private (DateTimeOffset Kernel, DateTimeOffset Userspace) _listedAt = (DateTimeOffset.MaxValue, DateTimeOffset.MaxValue);
+    private (long At, TimeSpan Duration)? _lastKernelDump, _lastUserspaceDump;
+    private (DateTimeOffset Kernel, DateTimeOffset Userspace) _dumpedAt = (DateTimeOffset.MaxValue, DateTimeOffset.MaxValue);
 
     /// <summary>Why connections are not recorded; null if they are.</summary>
     public string? Fault { get; private set; }
 
     /// <summary>A connection counts as open only if it was seen open since this time.</summary>
-    public DateTimeOffset ListedSince => _listedAt.Kernel < _listedAt.Userspace ? _listedAt.Kernel : _listedAt.Userspace;
+    public DateTimeOffset OldestDumpTime => _dumpedAt.Kernel < _dumpedAt.Userspace ? _dumpedAt.Kernel : _dumpedAt.Userspace;
 
     /// <param name="isQuery">Whether a query waits for the latest counts.</param>
     /// <returns>The number of conntrack events.</returns>
@@ -34,13 +34,13 @@ internal sealed class ConnectionCollector(KernelConnections kernel, UserspaceCon
             // The userspace datapath needs the kernel's table only for the endpoints of kube-proxy's Services.
             Fault = isUserspace ? Fault : $"the kernel's connections can't be read; load nf_conntrack_netlink: {e.Message}";
         }
-        if (IsDumpDue(_userspaceListed, hasEvents: false, isQuery))
+        if (IsDumpDue(_lastUserspaceDump, hasEvents: false, isQuery))
         {
             var began = time.GetTimestamp();
-            _listedAt.Userspace = time.GetUtcNow();
+            _dumpedAt.Userspace = time.GetUtcNow();
             if (isUserspace)
-                await ListUserspaceAsync(state, cancellationToken);
-            _userspaceListed = (began, time.GetElapsedTime(began));
+                await DumpUserspaceAsync(state, cancellationToken);
+            _lastUserspaceDump = (began, time.GetElapsedTime(began));
         }
         return events;
     }
@@ -48,20 +48,20 @@ internal sealed class ConnectionCollector(KernelConnections kernel, UserspaceCon
     private int ReadKernel(NodeState state, bool isQuery)
     {
         var events = kernel.ReadEvents();
-        if (!IsDumpDue(_kernelListed, kernel.HasEvents, isQuery))
+        if (!IsDumpDue(_lastKernelDump, kernel.HasEvents, isQuery))
             return events;
-        var (began, isBaseline) = (time.GetTimestamp(), _kernelListed is null && !state.Ports.IsEmpty);
-        (_kernelListed, _listedAt.Kernel) = ((began, TimeSpan.Zero), time.GetUtcNow());
+        var (began, isBaseline) = (time.GetTimestamp(), _lastKernelDump is null && !state.Ports.IsEmpty);
+        (_lastKernelDump, _dumpedAt.Kernel) = ((began, TimeSpan.Zero), time.GetUtcNow());
         kernel.Dump(isBaseline);
-        _kernelListed = (began, time.GetElapsedTime(began));
+        _lastKernelDump = (began, time.GetElapsedTime(began));
         return events;
     }
 
-    private async Task ListUserspaceAsync(NodeState state, CancellationToken cancellationToken)
+    private async Task DumpUserspaceAsync(NodeState state, CancellationToken cancellationToken)
     {
         try
         {
-            var isBaseline = _userspaceListed is null && !state.Ports.IsEmpty;
+            var isBaseline = _lastUserspaceDump is null && !state.Ports.IsEmpty;
             Fault = await userspace.DumpAsync(state.Bridge.Configured!.DatapathType, isBaseline, cancellationToken) ? null
                 : $"the userspace datapath has more than {ConntrackDump.MaxUserspaceEntries} connections, too many to list; use the kernel datapath";
         }

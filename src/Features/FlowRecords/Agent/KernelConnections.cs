@@ -113,8 +113,8 @@ internal sealed class KernelConnections(ConnectionSums sums, OutcomeHints hints,
             _attempts.OnReplied(IdOf(report), key, _now);
         else if (!report.IsEstablished)
             _attempts.OnDestroyed(IdOf(report), key, report.Entry.Original.SourcePort, isReset: report.Replied.Packets > 0, Sampling, _now);
-        _tracked.Remove(IdOf(report), out var listed);
-        if (CountsOf(report).IncreaseSince(listed.Counts) is { TotalPackets: > 0 } rest)
+        _tracked.Remove(IdOf(report), out var lastDump);
+        if (CountsOf(report).IncreaseSince(lastDump.Counts) is { TotalPackets: > 0 } rest)
             sums.Add(key, new TrafficCounts(
                 0, 0, rest.Packets * Sampling, rest.Bytes * Sampling, rest.ReplyPackets * Sampling, rest.ReplyBytes * Sampling), _now);
     }
@@ -125,14 +125,14 @@ internal sealed class KernelConnections(ConnectionSums sums, OutcomeHints hints,
             return;
         var (id, counts) = (IdOf(report), new TrafficCounts(0, report.IsEstablished ? 1 : 0));
         // Closed connections may use only half of the capacity, to leave space for long-lived ones.
-        if (_tracked.TryGetValue(id, out var listed) || _tracked.Count < (report.IsEstablished ? MaxTracked : MaxTracked / 2))
+        if (_tracked.TryGetValue(id, out var lastDump) || _tracked.Count < (report.IsEstablished ? MaxTracked : MaxTracked / 2))
         {
-            var isNew = listed.DumpNumber == 0 && !HasEvents;
+            var isNew = lastDump.DumpNumber == 0 && !HasEvents;
             if (isNew && !isBaseline)
                 _attempts.Begin(id, 1, _now);
             _tracked[id] = (CountsOf(report), _dumpNumber);
             if (!isBaseline)
-                counts = CountsOf(report).IncreaseSince(listed.Counts) with { Connections = isNew ? 1 : 0, Open = counts.Open };
+                counts = CountsOf(report).IncreaseSince(lastDump.Counts) with { Connections = isNew ? 1 : 0, Open = counts.Open };
         }
         if (IsAnswered(report))
             _attempts.OnReplied(id, key, _now);

@@ -55,7 +55,7 @@ internal sealed class TrafficRecorder : IAgentPart, IStatusSource, IConnectionRe
     private readonly FlowResolver _resolver;
     private readonly TrafficStore _store;
     private readonly SemaphoreSlim _lock = new(1);
-    private readonly PodLog _pods = new();
+    private readonly PodRecordBuffer _pods = new();
     private readonly OutcomeHints _hints = new();
     private readonly LookupFailures _lookups;
     private readonly Dictionary<OpenKey, DateTimeOffset> _seenOpen = [];
@@ -215,7 +215,7 @@ internal sealed class TrafficRecorder : IAgentPart, IStatusSource, IConnectionRe
         foreach (var listener in _listeners)
             listener.Add(records, losses);
         _resolver.RemoveExpired(now);
-        foreach (var (closed, _) in _seenOpen.Where(seen => seen.Value < _collector.ListedSince).ToList())
+        foreach (var (closed, _) in _seenOpen.Where(seen => seen.Value < _collector.OldestDumpTime).ToList())
             _seenOpen.Remove(closed);
         _open = [.. _seenOpen.Keys];
         _pods.Observe(_snapshot().PolicyPods, now);

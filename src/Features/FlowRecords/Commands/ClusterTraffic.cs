@@ -22,13 +22,13 @@ internal sealed record ClusterTraffic(
     /// <summary>How many nodes have answered.</summary>
     public int RespondingNodes { get; private init; }
 
-    public static ClusterTraffic Of(IReadOnlyCollection<TrafficResult> answers, IEnumerable<UnresponsiveNode> unresponsive, TrafficFilter filter) => new(
-        [.. TrafficMerge.Merge(TrafficEndpointCorrector.Correct([.. answers.SelectMany(a => a.Records)])).Where(filter.Matches)],
-        answers.Sum(a => a.LeftOut),
-        [.. answers.SelectMany(a => a.Losses)], [.. unresponsive])
+    public static ClusterTraffic Of(IReadOnlyCollection<TrafficResult> responses, IEnumerable<UnresponsiveNode> unresponsive, TrafficFilter filter) => new(
+        [.. TrafficMerge.Merge(TrafficEndpointCorrector.Correct([.. responses.SelectMany(a => a.Records)])).Where(filter.Matches)],
+        responses.Sum(a => a.Omitted),
+        [.. responses.SelectMany(a => a.Losses)], [.. unresponsive])
     {
-        Denials = [.. answers.SelectMany(a => a.Denials.Select(minute => (a.Node, minute)))],
-        RespondingNodes = answers.Count,
+        Denials = [.. responses.SelectMany(a => a.Denials.Select(minute => (a.Node, minute)))],
+        RespondingNodes = responses.Count,
     };
 
     /// <summary>Queries the records that a namespace-scoped user (a team) may see, or all records if the team is null.</summary>
@@ -60,8 +60,8 @@ internal sealed record ClusterTraffic(
         var nodes = onlyNode is { } named ? [named] : isLive ? NodeQuery.ActiveNodes(history.Members) : await history.ListNodesAsync();
         var results = await NodeQuery.ForEachAsync(nodes.OrderBy(node => node != history.Members.Node), QueryNodeAsync, cancellationToken);
         var unresponsive = results.Select(result => result.Unresponsive).OfType<UnresponsiveNode>().ToList();
-        return results.Select(result => result.Traffic).OfType<TrafficResult>().ToList() is [_, ..] answers
-            ? Of(answers, unresponsive, query.Filter) with { Gaps = [.. history.Gaps, .. results.SelectMany(result => result.Gaps)] }
+        return results.Select(result => result.Traffic).OfType<TrafficResult>().ToList() is [_, ..] responses
+            ? Of(responses, unresponsive, query.Filter) with { Gaps = [.. history.Gaps, .. results.SelectMany(result => result.Gaps)] }
             : throw new CommandException(ExitCode.Unreachable, $"no flow records of node {unresponsive[0].Node}: {unresponsive[0].Error}");
 
         async Task<(TrafficResult? Traffic, UnresponsiveNode? Unresponsive, IEnumerable<string> Gaps)> QueryNodeAsync(NodeName node)
@@ -90,13 +90,13 @@ internal sealed record ClusterTraffic(
     /// <summary>Reads the files of flow records beside journals. A node without one is skipped.</summary>
     public static ClusterTraffic Read(IEnumerable<(NodeName Node, string Journal)> nodes, TrafficQuery query, CancellationToken cancellationToken)
     {
-        var (answers, unresponsive) = (new List<TrafficResult>(), new List<UnresponsiveNode>());
+        var (responses, unresponsive) = (new List<TrafficResult>(), new List<UnresponsiveNode>());
         foreach (var fileNodes in nodes.GroupBy(n => TrafficFile.PathForJournal(n.Journal), n => n.Node).Where(file => File.Exists(file.Key)))
         {
             try
             {
                 if (fileNodes.Count() == 1)
-                    answers.Add(TrafficReader.Read(fileNodes.Key, fileNodes.First(), query, cancellationToken));
+                    responses.Add(TrafficReader.Read(fileNodes.Key, fileNodes.First(), query, cancellationToken));
                 else
                     unresponsive.AddRange(
                         fileNodes.Select(node => new UnresponsiveNode(node, $"{fileNodes.Key} is beside several journals: give each node a folder")));
@@ -106,7 +106,7 @@ internal sealed record ClusterTraffic(
                 unresponsive.Add(new UnresponsiveNode(fileNodes.First(), e.Message));
             }
         }
-        return Of(answers, unresponsive, query.Filter);
+        return Of(responses, unresponsive, query.Filter);
     }
 
     /// <summary>Warnings about missing records.</summary>
@@ -120,10 +120,10 @@ internal sealed record ClusterTraffic(
 }
 
 /// <summary>The JSON of <c>fabric observe --top</c>.</summary>
-/// <param name="LeftOut">The number of flows omitted because of the nodes' limits.</param>
-/// <param name="Silent">The nodes that did not respond.</param>
-internal sealed record TopTalkers(ImmutableArray<TrafficSummary> Top, [property: JsonPropertyName("leftOut")] int LeftOut,
-    ImmutableArray<TrafficLoss> Losses, [property: JsonPropertyName("silent")] ImmutableArray<UnresponsiveNode> Silent);
+/// <param name="Omitted">The number of flows omitted because of the nodes' limits.</param>
+/// <param name="Unresponsive">The nodes that did not respond.</param>
+internal sealed record TopTalkers(ImmutableArray<TrafficSummary> Top, [property: JsonPropertyName("leftOut")] int Omitted,
+    ImmutableArray<TrafficLoss> Losses, [property: JsonPropertyName("silent")] ImmutableArray<UnresponsiveNode> Unresponsive);
 
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, Converters = [typeof(Rfc3339TimeConverter)])]
 [JsonSerializable(typeof(TopTalkers))]

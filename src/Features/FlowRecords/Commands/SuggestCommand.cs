@@ -80,11 +80,11 @@ internal sealed class SuggestCommand(CommonOptions common)
     /// <summary>Fetches the last day's pods. An agent that does not watch policies does not know them, so only the flow records are used then.</summary>
     private static async Task<List<ConnectionsResult>> QueryNodesAsync(AgentClient agent, MembersResult members, CancellationToken cancellationToken)
     {
-        var (path, json, answers) = ($"{PolicyPaths.Connections}?most=0", PolicyResultJson.Default.ConnectionsResult, new List<ConnectionsResult>());
+        var (path, json, results) = ($"{PolicyPaths.Connections}?most=0", PolicyResultJson.Default.ConnectionsResult, new List<ConnectionsResult>());
         var others = NodeQuery.QueryEach(agent, NodeQuery.ActiveNodes(members).Where(node => node != members.Node), path, json, cancellationToken);
         try
         {
-            answers.Add((await agent.GetAsync(path, json, cancellationToken)).Answer);
+            results.Add((await agent.GetAsync(path, json, cancellationToken)).Answer);
         }
         catch (CommandException e)
         {
@@ -92,9 +92,9 @@ internal sealed class SuggestCommand(CommonOptions common)
         }
         foreach (var other in others)
         {
-            if (await other.Answer is (_, { } answer, _))
-                answers.Add(answer);
+            if (await other.Answer is (_, { } result, _))
+                results.Add(result);
         }
-        return answers;
+        return results;
     }
 }

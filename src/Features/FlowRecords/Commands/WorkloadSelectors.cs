@@ -39,8 +39,8 @@ internal sealed class WorkloadSelectors
         var matching = _byNamespace[ns].Where(pod => required.All(pod.Labels.Contains)).ToLookup(pod => pod.Identity == labels);
         var ownLabels = matching[true].SelectMany(pod => pod.Labels).ToHashSet();
         // Pods without a controller are named like their workload, and equal labels make them replicas.
-        if (matching[true].Where(pod => pod.Workload != pod.Name).Select(pod => pod.Workload).Distinct().Order().ToArray() is { Length: > 1 } same)
-            note($"{Humanize.List(same)} in namespace {ns} have the same labels {labels}, so each is allowed the traffic of all");
+        if (matching[true].Where(pod => pod.Workload != pod.Name).Select(pod => pod.Workload).Distinct().Order().ToArray() is { Length: > 1 } workloads)
+            note($"{Humanize.List(workloads)} in namespace {ns} have the same labels {labels}, so each is allowed the traffic of all");
         var excluded = new List<KeyValuePair<string, string>>();
         foreach (var other in matching[false].DistinctBy(pod => (pod.Workload, pod.Identity)).OrderBy(pod => pod.Workload, StringComparer.Ordinal))
         {

@@ -6,10 +6,10 @@ namespace Fabric.FlowRecords;
 
 /// <summary><c>/v1/traffic</c>: a node's flow records of a time range, one for each flow.</summary>
 /// <param name="Records">Denied and audited flows first, then the largest. They include flows that match the filter only after merging.</param>
-/// <param name="LeftOut">The number of flows omitted because of the limit, whether they match the filter or not.</param>
+/// <param name="Omitted">The number of flows omitted because of the limit, whether they match the filter or not.</param>
 /// <param name="Denials">The minutes with denied connections, if the query asks for them.</param>
 public sealed record TrafficResult(
-    NodeName Node, ImmutableArray<TrafficRecord> Records, [property: JsonPropertyName("leftOut")] int LeftOut,
+    NodeName Node, ImmutableArray<TrafficRecord> Records, [property: JsonPropertyName("leftOut")] int Omitted,
     ImmutableArray<TrafficLoss> Losses, ImmutableArray<DeniedMinute> Denials)
 {
     public const string Path = "/v1/traffic";

@@ -25,20 +25,20 @@ public static class RecordedConnections
             where record.Flow is { Verdict: not TrafficVerdict.Denied, Lookup: null }
             from connection in EvaluatedTuples(record.Flow)
             where podIps is null || podIps.Contains(connection.Source) || podIps.Contains(connection.Target)
-            group record by (record.Flow.Network, Connection: connection) into same
-            let key = same.Key.Connection
-            let named = FlowsWithDomains([.. same], isOpen, live?.Dns)
-            select new RecordedConnection(same.Key.Network, key.Source, key.Target, key.Protocol, key.Port,
-                same.Min(r => r.First), same.Max(r => r.Last), same.Any(r => isOpen(r.Flow)))
+            group record by (record.Flow.Network, Connection: connection) into rows
+            let key = rows.Key.Connection
+            let named = FlowsWithDomains([.. rows], isOpen, live?.Dns)
+            select new RecordedConnection(rows.Key.Network, key.Source, key.Target, key.Protocol, key.Port,
+                rows.Min(r => r.First), rows.Max(r => r.Last), rows.Any(r => isOpen(r.Flow)))
             {
                 Domains = named.Length > 0 ? [.. named.SelectMany(flow => flow.Target.Domains).Distinct()] : null,
-                Questions = named.SelectMany(flow => flow.Target.QueriedNames).Distinct().ToImmutableArray() is { Length: > 1 } questions ? questions : null,
+                QueriedNames = named.SelectMany(flow => flow.Target.QueriedNames).Distinct().ToImmutableArray() is { Length: > 1 } names ? names : null,
                 ResolvedAddress = named.Select(flow => flow.Service?.Address).FirstOrDefault(address => address is not null),
-                HostServices = live is { HasServiceProxy: false } ? ServicesOf(same.Select(r => r.Flow), key) : null,
+                HostServices = live is { HasServiceProxy: false } ? ServicesOf(rows.Select(r => r.Flow), key) : null,
             } into seen
             orderby seen.Open descending, seen.Last descending
             select seen).ToList();
-        return new ConnectionsResult(now, node, start < since ? since : start ?? now, Fault: null, traffic.LeftOut + Math.Max(0, connections.Count - limit),
+        return new ConnectionsResult(now, node, start < since ? since : start ?? now, Fault: null, traffic.Omitted + Math.Max(0, connections.Count - limit),
             pods, [.. connections.Take(limit)]);
     }
 
@@ -100,12 +100,12 @@ public static class RecordedConnections
             {
                 First = pod.Addresses.SelectMany(address => ends[(pod.Namespace, pod.Name, address)]).Select(seen => seen.Record.First).Append(pod.First).Min(),
             }),
-            .. from same in ends
-               where !storedKeys.Contains(same.Key)
-               let end = same.MaxBy(seen => seen.Record.Last).End
+            .. from rows in ends
+               where !storedKeys.Contains(rows.Key)
+               let end = rows.MaxBy(seen => seen.Record.Last).End
                select new RecordedPod(end.Namespace!, end.Pod!, Workloads.ParseSelector(end.Labels), [end.Address],
-                   ImmutableSortedDictionary<string, ImmutableArray<IpAddress>>.Empty, [], same.Min(seen => seen.Record.First),
-                       same.Max(seen => seen.Record.Last)),
+                   ImmutableSortedDictionary<string, ImmutableArray<IpAddress>>.Empty, [], rows.Min(seen => seen.Record.First),
+                       rows.Max(seen => seen.Record.Last)),
         ];
     }
 }

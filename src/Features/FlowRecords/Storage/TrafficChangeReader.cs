@@ -18,7 +18,7 @@ public sealed class TrafficChangeReader(string path)
 
     /// <summary>The time before which retention has deleted records; null if it has deleted none.</summary>
     /// <exception cref="JournalException">The file is missing, damaged, or has a newer format.</exception>
-    public static DateTimeOffset? ReadHorizon(string path)
+    public static DateTimeOffset? ReadRetentionCutoff(string path)
     {
         using var connection = Open(path, isWriter: false);
         var seconds = connection.Query($"SELECT min(minutes_from, ifnull((SELECT min(start) FROM total WHERE width = {Hour}), minutes_from)) FROM meta");
@@ -43,12 +43,12 @@ public sealed class TrafficChangeReader(string path)
         var (minutes, hour) = ($"start BETWEEN {first} AND {last}", Floor(from.ToUnixTimeSeconds(), Hour));
         foreach (var table in HasOutcomes(connection) ? [TrafficTable.Total, TrafficTable.Outcome] : new[] { TrafficTable.Total })
         {
-            ReadNumbers(connection, table, $"width = {Minute} AND {minutes}", add);
+            ReadNumericRows(connection, table, $"width = {Minute} AND {minutes}", add);
             // Hourly sums can be recomputed from the minutes, unless the size limit has deleted those.
             if (hour < connection.Query("SELECT minutes_from FROM meta"))
-                ReadNumbers(connection, table, $"width = {Hour} AND start = {hour}", add);
+                ReadNumericRows(connection, table, $"width = {Hour} AND start = {hour}", add);
         }
-        ReadNumbers(connection, TrafficTable.Note, minutes, add);
+        ReadNumericRows(connection, TrafficTable.Note, minutes, add);
         if (HasPods(connection))
             ReadPods(connection, first, last, add);
     }
@@ -57,7 +57,7 @@ public sealed class TrafficChangeReader(string path)
 
     private bool IsNew(ulong hash) => _current.Add(hash) && !_previous.Contains(hash);
 
-    private void ReadNumbers(SqliteConnection connection, TrafficTable table, string condition, Action<string, Action<BinaryWriter>> add)
+    private void ReadNumericRows(SqliteConnection connection, TrafficTable table, string condition, Action<string, Action<BinaryWriter>> add)
     {
         using SqliteStatement select = connection.PrepareOnce($"SELECT * FROM {table.Name} WHERE {condition}"),
             flow = connection.PrepareOnce("SELECT json FROM flow WHERE id = ?1");

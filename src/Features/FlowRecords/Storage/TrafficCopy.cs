@@ -21,12 +21,12 @@ public static class TrafficCopy
             var hour = TrafficFile.Floor(since.ToUnixTimeSeconds(), TrafficFile.Hour);
             CopyPods(from, to, hour, redaction, path);
             var ids = CopyFlows(from, to, hour, redaction, path);
-            CopyNumbers(from, to, $"total WHERE start >= {hour}", 12, (column, value) => column == 2 ? ids.GetValueOrDefault(value) : value);
+            CopyNumericRows(from, to, $"total WHERE start >= {hour}", 12, (column, value) => column == 2 ? ids.GetValueOrDefault(value) : value);
             if (TrafficFile.HasOutcomes(from))
-                CopyNumbers(from, to, $"outcome WHERE start >= {hour}", 7, (column, value) => column == 2 ? ids.GetValueOrDefault(value) : value);
-            CopyNumbers(from, to, $"note WHERE start >= {hour}", 5, (_, value) => value);
+                CopyNumericRows(from, to, $"outcome WHERE start >= {hour}", 7, (column, value) => column == 2 ? ids.GetValueOrDefault(value) : value);
+            CopyNumericRows(from, to, $"note WHERE start >= {hour}", 5, (_, value) => value);
             to.Execute("DELETE FROM meta");
-            CopyNumbers(from, to, "meta", 2, (_, value) => value);
+            CopyNumericRows(from, to, "meta", 2, (_, value) => value);
             to.Execute("COMMIT");
             // Use a single file, which can also be read from a read-only folder.
             to.Execute("PRAGMA journal_mode = DELETE");
@@ -71,7 +71,7 @@ public static class TrafficCopy
     }
 
     /// <param name="rows">A table's name, and the condition.</param>
-    private static void CopyNumbers(SqliteConnection from, SqliteConnection to, string rows, int columns, Func<int, long, long> map)
+    private static void CopyNumericRows(SqliteConnection from, SqliteConnection to, string rows, int columns, Func<int, long, long> map)
     {
         using SqliteStatement select = from.PrepareOnce($"SELECT * FROM {rows}"),
             insert = to.PrepareOnce($"INSERT OR IGNORE INTO {rows.Split(' ')[0]} VALUES({string.Join(", ", Enumerable.Repeat('?', columns))})");

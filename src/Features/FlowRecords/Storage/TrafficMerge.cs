@@ -28,10 +28,10 @@ public static class TrafficMerge
         if (records.Length == 1)
             return records;
         // A connection that the source's node denied never reached the other node.
-        var ends = records.ToLookup(r => r.Flow.Lookup is not null ? Side.Alone : r.Node == r.Flow.Target.Node ? Side.Target
-            : r.Flow.Verdict == TrafficVerdict.Denied ? Side.Alone : Side.Source);
+        var ends = records.ToLookup(r => r.Flow.Lookup is not null ? Side.Unpaired : r.Node == r.Flow.Target.Node ? Side.Target
+            : r.Flow.Verdict == TrafficVerdict.Denied ? Side.Unpaired : Side.Source);
         var pairs = ends[Side.Source].ToLookup(s => ends[Side.Target].Where(t => AreSame(s, t)).Select(PodPairKey).FirstOrDefault());
-        return ends[Side.Alone].Concat(pairs[null]).Concat(ends[Side.Target].GroupBy(PodPairKey).SelectMany(t => Join([.. pairs[t.Key]], [.. t])));
+        return ends[Side.Unpaired].Concat(pairs[null]).Concat(ends[Side.Target].GroupBy(PodPairKey).SelectMany(t => Join([.. pairs[t.Key]], [.. t])));
 
         static string PodPairKey(TrafficRecord target) => $"{target.Flow.Source} {target.Flow.Target}";
     }
@@ -149,6 +149,6 @@ public static class TrafficMerge
     {
         Source,
         Target,
-        Alone,
+        Unpaired,
     }
 }

@@ -14,12 +14,12 @@ public sealed record TrafficSummary(
     public static ImmutableArray<TrafficSummary> Of(IEnumerable<TrafficRecord> records, Func<TrafficEnd, string> groupOf) =>
     [
         .. from record in records
-           group record by (Source: groupOf(record.Flow.Source), Target: groupOf(record.Flow.Target), Service: record.Flow.Service?.ToString()) into same
-           let counts = same.Aggregate(default(TrafficCounts), (sum, r) => sum.PlusConcurrent(r.Counts))
-           orderby counts.TotalBytes descending, counts.Connections descending, same.Key.Source, same.Key.Target
-           select new TrafficSummary(same.Key.Source, same.Key.Target, same.Key.Service,
-               [.. same.OrderBy(r => r.Flow.Port).Select(r => r.Flow.PortName).Distinct()], counts,
-               Count(same, TrafficVerdict.Denied), Count(same, TrafficVerdict.Audit)),
+           group record by (Source: groupOf(record.Flow.Source), Target: groupOf(record.Flow.Target), Service: record.Flow.Service?.ToString()) into rows
+           let counts = rows.Aggregate(default(TrafficCounts), (sum, r) => sum.PlusConcurrent(r.Counts))
+           orderby counts.TotalBytes descending, counts.Connections descending, rows.Key.Source, rows.Key.Target
+           select new TrafficSummary(rows.Key.Source, rows.Key.Target, rows.Key.Service,
+               [.. rows.OrderBy(r => r.Flow.Port).Select(r => r.Flow.PortName).Distinct()], counts,
+               Count(rows, TrafficVerdict.Denied), Count(rows, TrafficVerdict.Audit)),
     ];
 
     // A connection that was open when the verdict changed is not new, but must still be counted.

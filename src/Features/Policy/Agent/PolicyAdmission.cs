@@ -42,7 +42,7 @@ internal sealed class PolicyAdmission(
     /// Whether policies are not enforced because RBAC forbids reading them, as with an older release's roles. An agent that has read the policies
     /// once keeps enforcing them.
     /// </summary>
-    public bool IsForbidden => !journal.State.AreRead && objects.AreForbidden;
+    public bool IsForbidden => !journal.State.HasSynced && objects.AreForbidden;
 
     /// <summary>Completes once the pod's labels are known or do not matter, or the pod is closed.</summary>
     public async ValueTask AdmitAsync(PodRef pod, CancellationToken cancellationToken)
@@ -96,7 +96,7 @@ internal sealed class PolicyAdmission(
     private bool MaySelect(string ns) => HasSynced
         ? _subjects.Values.Any(s => s.Namespace is { } only ? only == ns
             : !_namespaces.TryGetValue(ns, out var labels) || s.Namespaces.Matches(NamespaceLabels.Of(ns, labels)))
-        : !journal.State.AreRead || journal.State.AnyExist;
+        : !journal.State.HasSynced || journal.State.ClusterHasPolicies;
 
     /// <summary>Treats the pod as unlabelled until its labels are known, because no policy depends on them.</summary>
     private void AssumeNoLabels(PodRef pod)

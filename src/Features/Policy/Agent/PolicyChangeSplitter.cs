@@ -19,20 +19,20 @@ internal static class PolicyChangeSplitter
     {
         if (change.IsEmpty)
             yield break;
-        var part = Empty(change.Because);
+        var part = Empty(change.Reason);
         var size = 0;
         foreach (var (bytes, add) in Pieces(change))
         {
             if (size > 0 && size + bytes > maxBytes)
             {
                 yield return part;
-                (part, size) = (Empty(change.Because), 0);
+                (part, size) = (Empty(change.Reason), 0);
             }
             part = add(part);
             size += bytes;
         }
         // The policies count as synced only after the last part.
-        yield return part with { AreRead = change.AreRead, AnyExist = change.AnyExist };
+        yield return part with { HasSynced = change.HasSynced, ClusterHasPolicies = change.ClusterHasPolicies };
     }
 
     private static PoliciesChanged Empty(string reason) => new(reason, [], [], [], [], [], []);
@@ -60,8 +60,8 @@ internal static class PolicyChangeSplitter
         }
         foreach (var pod in change.Pods)
             yield return (150 + 40 * pod.Rules.Length, part => part with { Pods = part.Pods.Add(pod) });
-        foreach (var pod in change.FreedPods)
-            yield return (pod.Length + 3, part => part with { FreedPods = part.FreedPods.Add(pod) });
+        foreach (var pod in change.RemovedPods)
+            yield return (pod.Length + 3, part => part with { RemovedPods = part.RemovedPods.Add(pod) });
         foreach (var rule in change.RemovedRules)
             yield return (8, part => part with { RemovedRules = part.RemovedRules.Add(rule) });
         foreach (var set in change.RemovedSets)

@@ -124,7 +124,7 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
     /// <summary>Serves the peers to other agents.</summary>
     internal SharedPeers Peers => _peers;
 
-    public AuditedPolicies GetAuditedPolicies() => _policies.Audited();
+    public AuditedPolicies GetAuditedPolicies() => _policies.GetAuditedPolicies();
 
     public PolicyFollowerStatus GetStatus() => new(_faults.All, [.. Conditions()], _peers.IsWatching);
 
@@ -132,11 +132,11 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
     public IEnumerable<PodInfo> Pods => _localPods.PodsWithLabels;
 
     /// <summary>The cluster's policies and the labels of its namespaces; null until they have been read.</summary>
-    public WatchedPolicyObjects? Followed => _admission.HasSynced
+    public WatchedPolicyObjects? WatchedObjects => _admission.HasSynced
         ? new WatchedPolicyObjects([.. _objects.Definitions], _objects.Namespaces.ToImmutableSortedDictionary(StringComparer.Ordinal), _objects.Fault)
         : null;
 
-    public bool HasSynced => _projection.State.Policies.AreRead;
+    public bool HasSynced => _projection.State.Policies.HasSynced;
 
     /// <summary>
     /// Completes once the journal has the pod's policies, so that they apply from its first packet. Completes immediately for a known pod that no policy
@@ -149,7 +149,7 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
         if (_admission.IsForbidden)
             return null;
         await _admission.AdmitAsync(pod, cancellationToken);
-        var wanted = _policies.Count;
+        var wanted = _policies.ReceivedCount;
         if (_writtenCount >= wanted)
             return null;
         while (true)
@@ -184,7 +184,7 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
 
         static PoliciesChanged RemoveEverything(PolicyState state) =>
             new("--network-policy is off", [], [.. state.Rules.Keys], [], [.. state.Sets.Keys], [], [.. state.Pods.Keys])
-                { AreRead = state.AreRead ? false : null };
+                { HasSynced = state.HasSynced ? false : null };
     }
 
     /// <summary>Follows the cluster's policies until cancelled.</summary>
@@ -212,7 +212,7 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
         return new(host, projection, stream, (e, source, number) => e with { Source = source, SequenceNr = number })
         {
             // If the node has observed later changes than the projection has, a release without policy support ran in between and discarded them.
-            State = stored with { AreRead = stored.AreRead && stored.SequenceNr >= projection.State.Observed.GetValueOrDefault(stream) },
+            State = stored with { HasSynced = stored.HasSynced && stored.SequenceNr >= projection.State.Observed.GetValueOrDefault(stream) },
         };
     }
 
@@ -259,7 +259,7 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
     /// <summary>A new rule matches no peer until its sets have members, so wait briefly for them.</summary>
     private async Task AwaitMembersAsync(CancellationToken cancellationToken)
     {
-        var timeout = !_journal.State.AreRead && !_projection.State.Ports.IsEmpty ? RecoveryMembersTimeout : MembersTimeout;
+        var timeout = !_journal.State.HasSynced && !_projection.State.Ports.IsEmpty ? RecoveryMembersTimeout : MembersTimeout;
         while (_time.GetElapsedTime(_followedAt) is var waited && waited < timeout
             && _policies.PendingSelectors.Any(s => _newest.Contains(s) && !_journal.State.Sets.ContainsKey(s.ToString())))
             await _wake.WaitAsync(timeout - waited, _time, cancellationToken);
@@ -269,7 +269,7 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
     {
         if (_admission.IsForbidden)
             yield return "policies are not enforced, because this agent may not read them: apply the ClusterRole of this release's manifests";
-        else if (!_journal.State.AreRead)
+        else if (!_journal.State.HasSynced)
             yield return "the cluster's policies have not been read yet, so new pods are closed: only their own node reaches them";
         else if (_journal.State.Pods.Values.Where(p => p.IsClosed).Select(p => p.Key).ToList() is { Count: > 0 } closed)
             yield return $"{closed.Count} pods are closed until it is known which policies select them: {string.Join(", ", closed.Take(10))}";

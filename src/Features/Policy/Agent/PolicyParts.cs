@@ -74,9 +74,9 @@ internal static class PolicyParts
 }
 
 /// <summary>Runs the <see cref="ListeningPortScanner"/>.</summary>
-internal sealed class ListeningPortWatch(NodeProjection fold, FlowPlan flows, Reconciler reconciler, OvsSwitch ovs, TimeProvider time) : IAgentPart
+internal sealed class ListeningPortWatch(NodeProjection projection, FlowPlan flows, Reconciler reconciler, OvsSwitch ovs, TimeProvider time) : IAgentPart
 {
-    private readonly ListeningPortScanner _scanner = new(fold, flows, reconciler, ovs.DumpFlowStatisticsAsync, ListeningPortScanner.Read, time);
+    private readonly ListeningPortScanner _scanner = new(projection, flows, reconciler, ovs.DumpFlowStatisticsAsync, ListeningPortScanner.Read, time);
 
     public Task RunAsync(CancellationToken cancellationToken) => _scanner.RunAsync(cancellationToken);
 }

@@ -93,10 +93,10 @@ internal sealed class PolicyCommand(CommonOptions common)
             PolicyTestView.Write(result, files.SkippedObjects, output);
         }
         ProgressLine.End();
-        foreach (var failed in result.Silent)
+        foreach (var failed in result.FailedAgents)
             await Console.Error.WriteLineAsync($"fabric: connections of node {failed.Node} are missing: {failed.Error}");
         if (result.Departed is { } departed)
             await Console.Error.WriteLineAsync($"fabric: the connections of nodes that left in the last day are missing: {string.Join(", ", departed)}");
-        return !result.Cut.IsEmpty ? ExitCode.WouldBlock : !result.Silent.IsEmpty || result.Undecided is not null ? ExitCode.Unreachable : ExitCode.Ok;
+        return !result.Cut.IsEmpty ? ExitCode.WouldBlock : !result.FailedAgents.IsEmpty || result.Undecided is not null ? ExitCode.Unreachable : ExitCode.Ok;
     }
 }

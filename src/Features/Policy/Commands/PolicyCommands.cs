@@ -36,7 +36,7 @@ internal sealed class PolicyCommands : ICommandSource, IKubectlCommand, ITraceVi
         if (trace.Policy is not { } policy)
             return;
         output.Write($"  {EnumNames.Of(policy.Direction)} of pod {policy.Pod}\n");
-        foreach (var nearMiss in policy.Closest)
+        foreach (var nearMiss in policy.NearMisses)
             output.Write($"  closest: {nearMiss}\n");
         if (policy.Remedy is { } remedy)
             output.Write($"  → {remedy}\n");

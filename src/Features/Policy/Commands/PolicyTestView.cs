@@ -25,7 +25,7 @@ internal static class PolicyTestView
         }
         output.Write($"{Count(result.Connections, "connection")} of these pods on {Count(result.Nodes.Length, "node")}"
             + $"{(result.Since is { } since ? $" since {Humanize.Time(since, result.At)}" : "")}"
-            + $"{(result.LeftOut > 0 ? $", without {result.LeftOut} older ones" : "")}\n");
+            + $"{(result.Omitted > 0 ? $", without {result.Omitted} older ones" : "")}\n");
         if (!result.Cut.IsEmpty)
             WriteConnections($"✗ {result.Cut.Length} would be cut:", result.Cut, result.At, output);
         else if (result.Undecided is null)

@@ -46,7 +46,7 @@ internal static class PolicyView
         return result.Rules.Select(r => (Rule: r, Pods: podsOf[r.Id].Select(h => h.Pod.Key).Distinct())).Concat(PoliciesWithoutRules(result))
             .OrderBy(r => r.Rule.Tier).ThenBy(r => r.Rule.Order).ThenBy(r => r.Rule.Policy).ThenBy(r => r.Rule.Direction).ThenBy(r => RuleIndexOf(r.Rule.Part))
             .Select(r => (r.Rule, PolicyFormatter.Ports(
-                r.Rule.Ports, r.Rule.PortsOfPods, podsOf[r.Rule.Id].Select(h => h.Port).OfType<PortRange>().Distinct().Order()), r.Pods));
+                r.Rule.Ports, r.Rule.HasNamedPorts, podsOf[r.Rule.Id].Select(h => h.Port).OfType<PortRange>().Distinct().Order()), r.Pods));
     }
 
     private static void WriteRules(PoliciesResult result, bool verbose, TextWriter output)

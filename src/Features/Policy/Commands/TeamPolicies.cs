@@ -24,5 +24,5 @@ internal static class TeamPolicies
 
     /// <summary>Hides a cluster-wide rule's peers and counters, which may reveal other namespaces' labels and traffic.</summary>
     private static PolicyRuleEntry RedactClusterRule(PolicyRuleEntry rule) => new(rule.Id, rule.Policy, rule.Part, rule.Direction, rule.Tier, rule.Order,
-        rule.Action, rule.Network, ["(not shown)"], rule.Ports, rule.PortsOfPods, Packets: null, Bytes: null);
+        rule.Action, rule.Network, ["(not shown)"], rule.Ports, rule.HasNamedPorts, Packets: null, Bytes: null);
 }

@@ -29,7 +29,7 @@ public sealed class PolicyEvaluator(PolicyState state)
     public PolicyVerdict Evaluate(PodPolicies pod, PolicyDirection direction, ConnectionTuple connection)
     {
         var (outcome, rule) = Decide(pod, direction, connection);
-        if (outcome == PolicyOutcome.NoRule && direction == PolicyDirection.Egress && DeniedOrigin(pod, connection) is { } denied)
+        if (outcome == PolicyOutcome.NoRule && direction == PolicyDirection.Egress && FindLoadBalancerDenial(pod, connection) is { } denied)
             return denied;
         var verdict = new PolicyVerdict(pod, direction, connection, outcome, rule, []);
         return outcome != PolicyOutcome.NoRule ? verdict : verdict with
@@ -57,11 +57,11 @@ public sealed class PolicyEvaluator(PolicyState state)
     }
 
     /// <summary>Whether evaluation reaches an egress rule for a LoadBalancer IP and port. An earlier rule for that address may prevent it.</summary>
-    public bool IsReached(PolicyRule rule, PodPolicies pod, PolicyPeer service) => IsReached(rule, FirstByAddress(pod, service));
+    public bool IsReached(PolicyRule rule, PodPolicies pod, PolicyPeer service) => IsReached(rule, FindAdminAddressRule(pod, service));
 
     /// <summary>The first egress rule of the tier Admin that matches an address and port without a domain name.</summary>
-    internal PolicyRule? FirstByAddress(PodPolicies pod, PolicyPeer target) =>
-        FirstByAddress(RulesOf(pod, PolicyDirection.Egress), ServiceEvaluator.ConnectionTo(default, target));
+    internal PolicyRule? FindAdminAddressRule(PodPolicies pod, PolicyPeer target) =>
+        FindAdminAddressRule(RulesOf(pod, PolicyDirection.Egress), ServiceEvaluator.ConnectionTo(default, target));
 
     /// <summary>Whether a rule before the given one accepts an egress connection, or would if its target had the rule's domain name.</summary>
     /// <param name="denying">Null if no rule denies it.</param>
@@ -70,10 +70,10 @@ public sealed class PolicyEvaluator(PolicyState state)
         && MatchesPort(r.Rule, r.Applied, connection) && (r.Rule.Domain is not null || MatchesPeer(r.Rule, connection, anyPort: false)));
 
     /// <summary>Finds an Admin Deny for a LoadBalancer IP that the pod has resolved. It keeps domain rules from allowing that IP's endpoints.</summary>
-    private PolicyVerdict? DeniedOrigin(PodPolicies pod, ConnectionTuple connection) => NamesOf is not { } namesOf ? null : (
+    private PolicyVerdict? FindLoadBalancerDenial(PodPolicies pod, ConnectionTuple connection) => NamesOf is not { } namesOf ? null : (
         from origin in LoadBalancers.OriginsOf(connection)
         where namesOf(origin).Any()
-        let rule = FirstByAddress(RulesOf(pod, PolicyDirection.Egress), origin)
+        let rule = FindAdminAddressRule(RulesOf(pod, PolicyDirection.Egress), origin)
         where rule is { Action: PolicyAction.Deny }
         select new PolicyVerdict(pod, PolicyDirection.Egress, origin, PolicyOutcome.Denied, rule, [])).FirstOrDefault();
 
@@ -91,7 +91,7 @@ public sealed class PolicyEvaluator(PolicyState state)
     /// <summary>The order in which the flows evaluate the rules of a tier: the first match decides, and counts the packet.</summary>
     private static (int Order, int Rank, uint Id) SortKeyOf(PolicyRule rule, AppliedRule applied) => rule switch
     {
-        { Tier: not PolicyTier.NetworkPolicy } => (rule.Order, rule.MatchesAll || rule.HasPortsOfPods ? 1 : 0, rule.Id),
+        { Tier: not PolicyTier.NetworkPolicy } => (rule.Order, rule.MatchesAll || rule.HasNamedPorts ? 1 : 0, rule.Id),
         { Domain: not null } => (0, 2, rule.Id),
         { MatchesAll: false } => (0, 3, rule.Id),
         _ => (0, applied.Port is null ? 1 : 0, rule.Id),
@@ -100,7 +100,7 @@ public sealed class PolicyEvaluator(PolicyState state)
     private PolicyRule? FirstMatch(ImmutableArray<(PolicyRule Rule, AppliedRule Applied)> rules, PolicyTier tier, ConnectionTuple connection) =>
         rules.FirstOrDefault(r => r.Rule.Tier == tier && (Matches(r.Rule, r.Applied, connection)
             || OriginsFor(r.Rule, connection)
-                .Any(origin => Matches(r.Rule, r.Applied, origin) && IsReached(r.Rule, FirstByAddress(rules, origin))))).Rule;
+                .Any(origin => Matches(r.Rule, r.Applied, origin) && IsReached(r.Rule, FindAdminAddressRule(rules, origin))))).Rule;
 
     private bool Matches(PolicyRule rule, AppliedRule applied, ConnectionTuple connection) =>
         MatchesPort(rule, applied, connection) && MatchesPeer(rule, connection, anyPort: false);
@@ -108,7 +108,7 @@ public sealed class PolicyEvaluator(PolicyState state)
     private IEnumerable<ConnectionTuple> OriginsFor(PolicyRule rule, ConnectionTuple connection) =>
         rule.Domain is not null && NamesOf is not null ? LoadBalancers.OriginsOf(connection) : [];
 
-    private PolicyRule? FirstByAddress(ImmutableArray<(PolicyRule Rule, AppliedRule Applied)> rules, ConnectionTuple connection) =>
+    private PolicyRule? FindAdminAddressRule(ImmutableArray<(PolicyRule Rule, AppliedRule Applied)> rules, ConnectionTuple connection) =>
         rules.FirstOrDefault(r => r.Rule is { Tier: PolicyTier.Admin, Domain: null } && Matches(r.Rule, r.Applied, connection)).Rule;
 
     /// <summary>Whether evaluation reaches a rule, given that this Admin-tier rule matches too.</summary>
@@ -119,7 +119,7 @@ public sealed class PolicyEvaluator(PolicyState state)
         applied.Port?.Contains(connection.Protocol, connection.Port) != false && rule switch
         {
             // An egress rule's named ports are stored with its peers.
-            { HasPortsOfPods: true, Direction: PolicyDirection.Ingress } => applied.Port is not null,
+            { HasNamedPorts: true, Direction: PolicyDirection.Ingress } => applied.Port is not null,
             { Ports: { } ports } => ports.Any(p => p.Contains(connection.Protocol, connection.Port)),
             _ => true,
         };
@@ -148,14 +148,14 @@ public sealed class PolicyEvaluator(PolicyState state)
             where r.Rule.Tier == PolicyTier.NetworkPolicy && (r.Rule.Peers is not [] || r.Rule.Domain is not null)
             let hasPeer = MatchesPeer(r.Rule, connection, anyPort: true)
             where hasPeer || (r.Rule.Domain is null && MatchesPort(r.Rule, r.Applied, connection)
-                && !(r.Rule.HasPortsOfPods && r.Rule.Direction == PolicyDirection.Egress))
+                && !(r.Rule.HasNamedPorts && r.Rule.Direction == PolicyDirection.Egress))
             orderby hasPeer descending
             select new NearMiss(r.Rule, hasPeer, PolicyFormatter.Peers(r.Rule.Peers, r.Rule.Domain), DescribePorts(r.Rule, r.Applied)))
             .DistinctBy(r => (r.Rule.Policy, r.Rule.Part, r.IsPortMismatch)).Take(MaxNearMisses),
     ];
 
     private static string DescribePorts(PolicyRule rule, AppliedRule applied) =>
-        PolicyFormatter.Ports(rule.Ports, rule.HasPortsOfPods, applied.Port is { } port ? [port] : []);
+        PolicyFormatter.Ports(rule.Ports, rule.HasNamedPorts, applied.Port is { } port ? [port] : []);
 
     /// <summary>A set with constant-time lookup of single addresses, regardless of the number of pods.</summary>
     private sealed class PeerIndex

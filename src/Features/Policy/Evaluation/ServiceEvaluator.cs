@@ -88,8 +88,8 @@ public sealed class ServiceEvaluator(PolicyEvaluator evaluator, ImmutableArray<I
 
     /// <summary>Whether the tier Admin denies a LoadBalancer IP before it accepts or passes the endpoint. A namespace must not overrule that.</summary>
     private bool IsAddressDenied(PodPolicies pod, PolicyPeer service, PolicyRule accepting, PolicyPeer endpoint) =>
-        evaluator.FirstByAddress(pod, service) is { Action: PolicyAction.Deny } deny
-        && deny.Order < ((accepting.Tier == PolicyTier.Admin ? accepting : evaluator.FirstByAddress(pod, endpoint))?.Order ?? int.MaxValue);
+        evaluator.FindAdminAddressRule(pod, service) is { Action: PolicyAction.Deny } deny
+        && deny.Order < ((accepting.Tier == PolicyTier.Admin ? accepting : evaluator.FindAdminAddressRule(pod, endpoint))?.Order ?? int.MaxValue);
 
     private bool IsInSet(string list, PolicyPeer service) => evaluator.State.Sets.GetValueOrDefault(list, []).Contains(service);
 

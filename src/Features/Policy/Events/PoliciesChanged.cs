@@ -6,18 +6,18 @@ using Fabric.Messages;
 namespace Fabric.Policy;
 
 /// <summary>A change of the policies that apply to a node's pods.</summary>
-/// <param name="Because">The object change that caused it, as a sentence: "NetworkPolicy default/db changed".</param>
+/// <param name="Reason">The object change that caused it, as a sentence: "NetworkPolicy default/db changed".</param>
 /// <param name="Rules">New rules, and changed rules with their existing ids.</param>
 /// <param name="Pods">The new policies of these pods.</param>
-/// <param name="FreedPods">The keys of pods that no policy selects any more, or that are gone.</param>
+/// <param name="RemovedPods">The keys of pods that no policy selects any more, or that are gone.</param>
 public sealed record PoliciesChanged(
-    [property: Redact(Sensitive.Description), JsonPropertyName("because")] string Because,
+    [property: Redact(Sensitive.Description), JsonPropertyName("because")] string Reason,
     ImmutableArray<PolicyRule> Rules,
     ImmutableArray<uint> RemovedRules,
     ImmutableArray<PeerSetChanged> Sets,
     [property: Redact(Sensitive.Selector)] ImmutableArray<string> RemovedSets,
     ImmutableArray<PodPolicies> Pods,
-    [property: Redact(Sensitive.PodKey), JsonPropertyName("freedPods")] ImmutableArray<string> FreedPods)
+    [property: Redact(Sensitive.PodKey), JsonPropertyName("freedPods")] ImmutableArray<string> RemovedPods)
     : FeatureEvent, IInterningEvent, IPodEvent
 {
     /// <summary>
@@ -26,12 +26,12 @@ public sealed record PoliciesChanged(
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     [JsonPropertyName("areRead")]
-    public bool? AreRead { get; init; }
+    public bool? HasSynced { get; init; }
 
     /// <summary>Whether the cluster has any policy, regardless of the pods that it selects; null if unchanged.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     [JsonPropertyName("anyExist")]
-    public bool? AnyExist { get; init; }
+    public bool? ClusterHasPolicies { get; init; }
 
     /// <summary>The kind of these events' sources.</summary>
     public const string StreamKind = "policies";
@@ -39,8 +39,8 @@ public sealed record PoliciesChanged(
     public static PersistenceId Stream(NodeName node) => new(StreamKind, node.Value);
 
     [JsonIgnore]
-    public bool IsEmpty => AreRead is null && AnyExist is null
-        && Rules.IsEmpty && RemovedRules.IsEmpty && Sets.IsEmpty && RemovedSets.IsEmpty && Pods.IsEmpty && FreedPods.IsEmpty;
+    public bool IsEmpty => HasSynced is null && ClusterHasPolicies is null
+        && Rules.IsEmpty && RemovedRules.IsEmpty && Sets.IsEmpty && RemovedSets.IsEmpty && Pods.IsEmpty && RemovedPods.IsEmpty;
 
     /// <summary>The cause id that the cookies of policy flows carry, with its text. It is recorded here because the flows derive from these events.</summary>
     [JsonIgnore]
@@ -49,10 +49,10 @@ public sealed record PoliciesChanged(
     public override string Summarize()
     {
         var counts = new List<string>();
-        AddCount(Pods.Length + FreedPods.Length, "pod");
+        AddCount(Pods.Length + RemovedPods.Length, "pod");
         AddCount(Rules.Length + RemovedRules.Length, "rule");
         AddCount(Sets.Sum(s => s.Added.Length + s.Removed.Length), "peer");
-        return counts.Count == 0 ? Because : $"{Because}: {string.Join(", ", counts)}";
+        return counts.Count == 0 ? Reason : $"{Reason}: {string.Join(", ", counts)}";
 
         void AddCount(int number, string noun)
         {
@@ -63,7 +63,7 @@ public sealed record PoliciesChanged(
 
     /// <summary>Whether something has changed for the pod on any network.</summary>
     public bool IsAbout(string pod) =>
-        Pods.Any(p => $"{p.Namespace}/{p.Name}" == pod) || FreedPods.Any(p => p == pod || p.StartsWith($"{pod}@", StringComparison.Ordinal));
+        Pods.Any(p => $"{p.Namespace}/{p.Name}" == pod) || RemovedPods.Any(p => p == pod || p.StartsWith($"{pod}@", StringComparison.Ordinal));
 }
 
 /// <summary>A change of a set of addresses that rules name.</summary>

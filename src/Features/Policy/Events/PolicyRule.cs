@@ -11,7 +11,7 @@ namespace Fabric.Policy;
 /// <param name="Network">The virtual network of a MultiNetworkPolicy; null: the default network.</param>
 /// <param name="Peers">The sets of peer addresses, any of which may match; null: all peers.</param>
 /// <param name="Ports">The destination's ports, any of which may match; null: every port of every protocol.</param>
-/// <param name="HasPortsOfPods">The destination port is a named port: <see cref="AppliedRule.Port"/> or <see cref="PolicyPeer.Port"/> has its number.</param>
+/// <param name="HasNamedPorts">The destination port is a named port: <see cref="AppliedRule.Port"/> or <see cref="PolicyPeer.Port"/> has its number.</param>
 public sealed record PolicyRule(
     uint Id,
     PolicyRef Policy,
@@ -23,7 +23,7 @@ public sealed record PolicyRule(
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] NetworkName? Network,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] [property: Redact(Sensitive.Selector)] ImmutableArray<string>? Peers,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] ImmutableArray<PortRange>? Ports,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault), JsonPropertyName("hasPortsOfPods")] bool HasPortsOfPods = false)
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault), JsonPropertyName("hasPortsOfPods")] bool HasNamedPorts = false)
 {
     /// <summary>Whether to log the packets that the rule denies.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
@@ -51,7 +51,7 @@ public sealed record PolicyRule(
     // ImmutableArray compares by reference, but this record needs value equality.
     public bool Equals(PolicyRule? other) => other is not null && (LogsDrops, Domain, DomainLabel) == (other.LogsDrops, other.Domain, other.DomainLabel)
         && (Id, Policy, Part, Direction, Tier, Order, Action) == (other.Id, other.Policy, other.Part, other.Direction, other.Tier, other.Order, other.Action)
-        && (Network, HasPortsOfPods, Peers is null, Ports is null) == (other.Network, other.HasPortsOfPods, other.Peers is null, other.Ports is null)
+        && (Network, HasNamedPorts, Peers is null, Ports is null) == (other.Network, other.HasNamedPorts, other.Peers is null, other.Ports is null)
         && (Peers ?? []).SequenceEqual(other.Peers ?? []) && (Ports ?? []).SequenceEqual(other.Ports ?? []);
 
     public override int GetHashCode() => HashCode.Combine(Id, Policy, Part);

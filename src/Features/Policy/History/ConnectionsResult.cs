@@ -7,7 +7,7 @@ namespace Fabric.Policy;
 /// <summary><c>/v1/connections</c>: the connections allowed in the last day, from a node's flow records.</summary>
 /// <param name="Since">The start of the recording; null if no connection has been seen yet.</param>
 /// <param name="Fault">Why connections may be missing; null: none is.</param>
-/// <param name="LeftOut">How many older connections are not in this result.</param>
+/// <param name="Omitted">How many older connections are not in this result.</param>
 /// <param name="Pods">The node's pods with an address on the pod network, including deleted ones.</param>
 /// <param name="Connections">The newest first.</param>
 public sealed record ConnectionsResult(
@@ -15,7 +15,7 @@ public sealed record ConnectionsResult(
     NodeName Node,
     DateTimeOffset? Since,
     string? Fault,
-    [property: JsonPropertyName("leftOut")] int LeftOut,
+    [property: JsonPropertyName("leftOut")] int Omitted,
     ImmutableArray<RecordedPod> Pods,
     ImmutableArray<RecordedConnection> Connections)
 {
@@ -41,7 +41,7 @@ public sealed record RecordedConnection(
     /// <summary>Those of <see cref="Domains"/> that the source queried, if there are several. The others are aliases.</summary>
     [Redact(Sensitive.Domain)]
     [JsonPropertyName("questions")]
-    public ImmutableArray<string>? Questions { get; init; }
+    public ImmutableArray<string>? QueriedNames { get; init; }
 
     /// <summary>The LoadBalancer IP that <see cref="Domains"/> resolved to, if the target is one of its endpoints.</summary>
     public IpAddress? ResolvedAddress { get; init; }

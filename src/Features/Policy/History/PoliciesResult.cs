@@ -75,7 +75,7 @@ public sealed record AppliedRuleEntry(uint Id, PortRange? Port);
 /// <param name="Part">The rule's position in its object: <c>ingress[0]</c>.</param>
 /// <param name="Peers">Names of <see cref="PeerSetEntry"/>, any of which may match; null: everyone.</param>
 /// <param name="Ports">The destination's ports, any of which may match; null: every port.</param>
-/// <param name="PortsOfPods">The destination port is a named port, whose number comes from the pod or the peer.</param>
+/// <param name="HasNamedPorts">The destination port is a named port, whose number comes from the pod or the peer.</param>
 /// <param name="Packets">The rule's packet count since its flows were installed; null for a past moment, or while Open vSwitch is down.</param>
 public sealed record PolicyRuleEntry(
     uint Id,
@@ -88,7 +88,7 @@ public sealed record PolicyRuleEntry(
     NetworkName? Network,
     ImmutableArray<string>? Peers,
     ImmutableArray<PortRange>? Ports,
-    [property: JsonPropertyName("portsOfPods")] bool PortsOfPods,
+    [property: JsonPropertyName("portsOfPods")] bool HasNamedPorts,
     long? Packets,
     long? Bytes)
 {

@@ -27,7 +27,7 @@ internal sealed class PolicyHistory : IFlowOwner, IDiffSource
             yield return new StateItem("rule", $"{r.Id}", r.ToString(),
                 [
                     ("action", EnumNames.Of(r.Action)), ("peers", PolicyFormatter.Peers(r.Peers, r.Domain)),
-                    ("ports", PolicyFormatter.Ports(r.Ports, r.HasPortsOfPods, [])), ("order", $"{r.Order}"),
+                    ("ports", PolicyFormatter.Ports(r.Ports, r.HasNamedPorts, [])), ("order", $"{r.Order}"),
                 ], new CauseSelector(stream, $"{r.Id}"));
         }
         foreach (var p in state.Policies.Pods.Values)
@@ -42,7 +42,7 @@ internal sealed class PolicyHistory : IFlowOwner, IDiffSource
             yield return new StateItem("peers", name, name, [("addresses", string.Join(',', members))], new CauseSelector(stream, name));
     }
 
-    public IEnumerable<(string What, int Count)> Counts(NodeState state) =>
+    public IEnumerable<(string Label, int Count)> Counts(NodeState state) =>
     [
         ("policies' rules", state.Policies.Rules.Count), ("pods that policies select", state.Policies.Pods.Count),
         ("closed pods", state.Policies.Pods.Values.Count(p => p.IsClosed)),
@@ -51,7 +51,7 @@ internal sealed class PolicyHistory : IFlowOwner, IDiffSource
     /// <param name="subject">A rule's number, a pod, or a set of peers.</param>
     public bool? IsAbout(IEvent e, string subject) => e is not PoliciesChanged change ? null
         : change.Rules.Select(r => r.Id).Concat(change.RemovedRules).Any(id => $"{id}" == subject)
-            || change.Pods.Select(p => p.Key).Concat(change.FreedPods).Contains(subject)
+            || change.Pods.Select(p => p.Key).Concat(change.RemovedPods).Contains(subject)
             || change.Sets.Select(s => s.Set).Concat(change.RemovedSets).Contains(subject);
 
     private static string IsolationOf(PodPolicies pod, bool isIsolated) => pod.IsClosed ? "closed" : isIsolated ? "isolated" : "open";

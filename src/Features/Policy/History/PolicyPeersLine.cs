@@ -7,8 +7,8 @@ namespace Fabric.Policy;
 /// One line of <c>/v1/policy-peers</c>. Each requested set is sent first in full and then as changes. If the client already has the set, its first line
 /// adds nothing.
 /// </summary>
-/// <param name="Whole">Whether <paramref name="Added"/> is the whole set rather than a change.</param>
-/// <param name="Because">The object change that caused it, as a sentence; null for the initial members.</param>
+/// <param name="IsFullSet">Whether <paramref name="Added"/> is the whole set rather than a change.</param>
+/// <param name="Reason">The object change that caused it, as a sentence; null for the initial members.</param>
 public sealed record PolicyPeersLine(
-    string Set, [property: JsonPropertyName("whole")] bool Whole, ImmutableArray<PolicyPeer> Added, ImmutableArray<PolicyPeer> Removed,
-    [property: JsonPropertyName("because")] string? Because);
+    string Set, [property: JsonPropertyName("whole")] bool IsFullSet, ImmutableArray<PolicyPeer> Added, ImmutableArray<PolicyPeer> Removed,
+    [property: JsonPropertyName("because")] string? Reason);

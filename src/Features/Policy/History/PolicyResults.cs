@@ -26,7 +26,7 @@ public static class PolicyResults
             ],
             [
                 .. state.Rules.Values.Select(r => new PolicyRuleEntry(r.Id, r.Policy, r.Part, r.Direction, r.Tier, r.Order, r.Action, r.Network, r.Peers,
-                    r.Ports, r.HasPortsOfPods, counts?.Rules.GetValueOrDefault(r.Id).Packets, counts?.Rules.GetValueOrDefault(r.Id).Bytes)
+                    r.Ports, r.HasNamedPorts, counts?.Rules.GetValueOrDefault(r.Id).Packets, counts?.Rules.GetValueOrDefault(r.Id).Bytes)
                 {
                     Domain = r.Domain,
                 }),

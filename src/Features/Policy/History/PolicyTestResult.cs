@@ -6,9 +6,9 @@ namespace Fabric.Policy;
 
 /// <summary><c>/v1/policies/test</c>: the connections that policies would cut or newly allow if they were applied.</summary>
 /// <param name="Nodes">The nodes whose connections were evaluated.</param>
-/// <param name="Silent">The nodes whose connections are partly or completely missing.</param>
+/// <param name="FailedAgents">The nodes whose connections are partly or completely missing.</param>
 /// <param name="Connections">How many connections of the policies' pods were evaluated.</param>
-/// <param name="LeftOut">How many older connections were skipped because there are too many.</param>
+/// <param name="Omitted">How many older connections were skipped because there are too many.</param>
 /// <param name="Since">The time since which all nodes have recorded connections; null if a node has not seen any yet.</param>
 /// <param name="Cut">The connections that are allowed now and would not be, the newest first.</param>
 /// <param name="Allowed">The recorded connections that are not allowed now but would be.</param>
@@ -18,13 +18,13 @@ public sealed record PolicyTestResult(
     NodeName Node,
     ImmutableArray<TestedPolicy> Policies,
     ImmutableArray<NodeName> Nodes,
-    [property: JsonPropertyName("silent")] ImmutableArray<FailedAgent> Silent,
+    [property: JsonPropertyName("silent")] ImmutableArray<FailedAgent> FailedAgents,
     int Connections,
-    [property: JsonPropertyName("leftOut")] int LeftOut,
+    [property: JsonPropertyName("leftOut")] int Omitted,
     DateTimeOffset? Since,
     ImmutableArray<TestedConnection> Cut,
     ImmutableArray<TestedConnection> Allowed,
-    ImmutableArray<OpenedPod> Opened)
+    ImmutableArray<UnisolatedPod> Opened)
 {
     /// <summary>The connections whose verdict depends on a domain name that was not recorded; null if there are none.</summary>
     public ImmutableArray<TestedConnection>? Undecided { get; init; }
@@ -67,4 +67,4 @@ public sealed record TestedConnection(
     string? Remedy);
 
 /// <param name="Pod"><c>namespace/name</c>, and <c>@network</c> on a virtual network.</param>
-public sealed record OpenedPod(string Pod, PolicyDirection Direction);
+public sealed record UnisolatedPod(string Pod, PolicyDirection Direction);

@@ -11,9 +11,9 @@ namespace Fabric.Policy;
 /// <summary>Adds policy verdicts to <c>fabric trace</c> and <c>fabric why</c>.</summary>
 internal sealed class PolicyTrace : ITraceStep
 {
-    public PacketOutcome Explain(PacketOutcome end, Packet packet, TracedEndpoints ends) =>
-        end is PacketOutcome.Dropped dropped && ends.FindDenial(dropped.Node.State, dropped.Verdict.Table) is { } verdict
-            ? dropped with { Explanation = new PolicyDrop(verdict) } : end;
+    public PacketOutcome Explain(PacketOutcome outcome, Packet packet, TracedEndpoints ends) =>
+        outcome is PacketOutcome.Dropped dropped && ends.FindDenial(dropped.Node.State, dropped.Verdict.Table) is { } verdict
+            ? dropped with { Explanation = new PolicyDrop(verdict) } : outcome;
 
     /// <summary>The rule whose verdict this flow applied.</summary>
     public string? Describe(Flow flow, PastNode node, TracedEndpoints? ends)
@@ -67,11 +67,11 @@ public static class PolicyProperties
 /// <summary>Why policies dropped a packet.</summary>
 /// <param name="Pod">The pod whose policies dropped it: NAMESPACE/NAME.</param>
 /// <param name="Rule">The rule that denies it; null if it is dropped because no rule allows it.</param>
-/// <param name="Closest">The rules that nearly allow it, each with the difference.</param>
+/// <param name="NearMisses">The rules that nearly allow it, each with the difference.</param>
 /// <param name="Remedy">What to change.</param>
 public sealed record TracedPolicy(
     NodeName Node, string Pod, PolicyDirection Direction, string Reason, PolicyRule? Rule,
-    [property: JsonPropertyName("closest")] ImmutableArray<string> Closest, string? Remedy)
+    [property: JsonPropertyName("closest")] ImmutableArray<string> NearMisses, string? Remedy)
 {
     public static TracedPolicy Of(NodeName node, PolicyVerdict verdict) => new(
         node, verdict.Pod.Key, verdict.Direction, verdict.Reason, verdict.Rule, [.. verdict.NearMisses.Select(c => c.ToString())], verdict.Remedy);

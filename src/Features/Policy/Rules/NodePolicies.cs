@@ -132,12 +132,12 @@ public sealed class NodePolicies
     {
         var (rules, removedRules) = _rules.ChangeFrom(state.Rules, out var haveIdsChanged);
         var (sets, removedSets) = _rules.Sets.ChangeFrom(state.Sets);
-        var (pods, freedPods) = _pods.ChangeFrom(state.Pods, haveIdsChanged);
-        return new PoliciesChanged(reason, rules, removedRules, sets, removedSets, pods, freedPods);
+        var (pods, removedPods) = _pods.ChangeFrom(state.Pods, haveIdsChanged);
+        return new PoliciesChanged(reason, rules, removedRules, sets, removedSets, pods, removedPods);
     }
 
     /// <summary>The policies in audit mode and their pods, with the rule ids of the last <see cref="ChangeFrom"/>.</summary>
-    public AuditedPolicies Audited()
+    public AuditedPolicies GetAuditedPolicies()
     {
         var pods = _pods.InScope(PodScope.All).SelectMany(pod => pod.Networks).Where(rules => rules.Audited.Any()).ToArray();
         return pods.Length == 0 ? AuditedPolicies.None

@@ -49,9 +49,9 @@ internal sealed class NodeRule(
 }
 
 /// <summary>The identity of a rule, which stays the same when its content changes, so that the rule keeps its id.</summary>
-internal readonly record struct RuleKey(PolicyRef Policy, string Part, NetworkName? Network, bool HasPortsOfPods, string? Domain) : IComparable<RuleKey>
+internal readonly record struct RuleKey(PolicyRef Policy, string Part, NetworkName? Network, bool HasNamedPorts, string? Domain) : IComparable<RuleKey>
 {
-    public static RuleKey Of(PolicyRule rule) => new(rule.Policy, rule.Part, rule.Network, rule.HasPortsOfPods, rule.Domain);
+    public static RuleKey Of(PolicyRule rule) => new(rule.Policy, rule.Part, rule.Network, rule.HasNamedPorts, rule.Domain);
 
     public int CompareTo(RuleKey other)
     {
@@ -59,6 +59,6 @@ internal readonly record struct RuleKey(PolicyRef Policy, string Part, NetworkNa
         order = order != 0 ? order : string.CompareOrdinal(Part, other.Part);
         order = order != 0 ? order : Nullable.Compare(Network, other.Network);
         order = order != 0 ? order : string.CompareOrdinal(Domain, other.Domain);
-        return order != 0 ? order : HasPortsOfPods.CompareTo(other.HasPortsOfPods);
+        return order != 0 ? order : HasNamedPorts.CompareTo(other.HasNamedPorts);
     }
 }

@@ -55,9 +55,9 @@ internal sealed class PolicyPods
             else
                 changed.Add(built);
         }
-        ImmutableArray<string> freed = [.. journalled.Keys.Where(key => !present.Contains(key))];
-        _syncedState = changed.Count == 0 && freed.IsEmpty ? journalled : null;
-        return (changed.ToImmutable(), freed);
+        ImmutableArray<string> removed = [.. journalled.Keys.Where(key => !present.Contains(key))];
+        _syncedState = changed.Count == 0 && removed.IsEmpty ? journalled : null;
+        return (changed.ToImmutable(), removed);
     }
 
     internal sealed class Entry(string ns, string name)

@@ -26,7 +26,7 @@ internal static class RuleCompiler
                 yield return new NodeRule(content with { Peers = [], Domain = domain }, rule.Index, [], [], []);
             if (rule.Ports is not { Names: { IsEmpty: false } names })
                 continue;
-            content = content with { Ports = null, HasPortsOfPods = true };
+            content = content with { Ports = null, HasNamedPorts = true };
             var named = rule.Direction == PolicyDirection.Ingress
                 ? CreateRule(content, rule.Index, rule.Peers, attachments, names)
                 : CreateRule(content, rule.Index, NamedPortPeers(rule.Peers, names, allAttachments), attachments, []);

@@ -33,7 +33,7 @@ public sealed class RoutingAgentFeature : AgentFeature
 
     public override IFlowSource NewFlowSource(NodeOptions options) => new RoutingPlan();
 
-    public override HostSetupFactory NewHostSetup(NodeOptions options) => RoutingHostSetup.CreateFeature();
+    public override HostSetupFactory NewHostSetup(NodeOptions options) => RoutingHostSetup.CreateFactory();
 
     public override void AddServices(IServiceCollection services, NodeOptions options) => services
         .AddSingleton<PathProber>()

@@ -88,7 +88,7 @@ internal sealed class RoutingController(NodeParameters node, NodeProjection proj
 
     private async Task<string?> SetDirectMtuAsync(BridgeEvent.BridgeConfigured bridge, int? mtu) =>
         await host.AskAsync(Bridge.Id(bridge.Bridge), new Bridge.Command.SetDirectMtu(mtu), new AskContext(CorrelationId.None, WriteTimeout))
-            is not AskResult.Replied and var answer ? $"the bridge's configuration can't be journalled: {answer}" : null;
+            is not AskResult.Replied and var result ? $"the bridge's configuration can't be journalled: {result}" : null;
 
     private async Task<string?> WriteAsync(ImmutableArray<PeerRoute> probed)
     {

@@ -8,14 +8,14 @@ namespace Fabric.Routing;
 /// <summary>The hop of a trace on which hosts and underlay route a packet from one bridge to another.</summary>
 internal sealed class DirectHops : ITraceStep
 {
-    public PacketOutcome Explain(PacketOutcome end, Packet packet, TracedEndpoints ends)
+    public PacketOutcome Explain(PacketOutcome outcome, Packet packet, TracedEndpoints ends)
     {
-        if (end is not PacketOutcome.ToHost { Node: var node } || (ulong)packet[OxmField.EthSrc] != RoutingMacs.Direct.Bits)
-            return end;
+        if (outcome is not PacketOutcome.ToHost { Node: var node } || (ulong)packet[OxmField.EthSrc] != RoutingMacs.Direct.Bits)
+            return outcome;
         var target = Headers.TargetOf(packet);
         return node.State.PeerOf(target) is { } peer
             ? new PacketOutcome.SentToPeer(node, peer.Peer, peer.Vteps[0]) { Path = PeerPath.Direct }
-            : end;
+            : outcome;
     }
 
     public Packet AdjustArrival(Packet packet, PeerPath path, PastNode node, PastNode? sender) =>

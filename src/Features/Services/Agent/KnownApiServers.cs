@@ -37,7 +37,7 @@ internal sealed class KnownApiServers(string nodeJournal, TimeProvider time)
         {
             var past = await ServiceHistory.AtAsync(nodeJournal, null, cancellationToken);
             return [.. past.State.Frontends.Where(f => (f.Namespace, f.Name, f.Protocol) == ("default", "kubernetes", PortRange.Tcp))
-                .SelectMany(f => f.Endpoints).Select(e => new IPEndPoint(e.Address.ToNet(), e.Port)).Distinct()];
+                .SelectMany(f => f.Endpoints).Select(e => new IPEndPoint(e.Address.ToIPAddress(), e.Port)).Distinct()];
         }
         catch (Exception e) when (e is HistoryException or JournalException)
         {

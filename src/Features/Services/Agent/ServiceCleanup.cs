@@ -17,7 +17,7 @@ internal sealed class ServiceCleanup(StateDirectory directory, NodeOptions optio
         if (File.Exists(ServiceHistory.Instance.SiblingPath(directory.JournalPath)))
         {
             await using var journal = await ServiceJournal.OpenAsync(directory, options, host, projection.Clock, time, log, cancellationToken);
-            if (await journal.WriteAsync(journal.State.With(ServiceScope.Off, areRead: false), "--services is off", cancellationToken) is { } fault)
+            if (await journal.WriteAsync(journal.State.With(ServiceScope.Off, hasSynced: false), "--services is off", cancellationToken) is { } fault)
                 log.LogWarning("the Service proxy is disabled, but that can't be journalled: {Reason}", fault);
         }
         await Task.Delay(Timeout.InfiniteTimeSpan, time, cancellationToken);

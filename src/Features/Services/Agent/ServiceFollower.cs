@@ -72,7 +72,7 @@ internal sealed class ServiceFollower : IAgentPart, IStatusSource
     public async Task LoadAsync(CancellationToken cancellationToken)
     {
         _journal = await _openJournal(cancellationToken);
-        _projection.SetSlice(_journal.State.With(_options.Services, _journal.State.AreRead));
+        _projection.SetSlice(_journal.State.With(_options.Services, _journal.State.HasSynced));
     }
 
     public ServiceProxyStatus GetStatus() =>
@@ -129,7 +129,7 @@ internal sealed class ServiceFollower : IAgentPart, IStatusSource
     private void OnChanged(string kind, ObjectKey key, bool isUnserved, Action update)
     {
         update();
-        if (_projection.State.Services.AreRead && _reasons.Count < MaxReasons)
+        if (_projection.State.Services.HasSynced && _reasons.Count < MaxReasons)
             _reasons.Add($"{kind} {key} {(isUnserved ? "serves nothing" : "changed")}");
         else
             _omittedReasons++;
@@ -140,10 +140,10 @@ internal sealed class ServiceFollower : IAgentPart, IStatusSource
         while (true)
         {
             await _wake.WaitAsync(cancellationToken);
-            while (_objects?.HasSynced == true && _slices?.HasSynced == true && (_services.HasChanged || !_projection.State.Services.AreRead))
+            while (_objects?.HasSynced == true && _slices?.HasSynced == true && (_services.HasChanged || !_projection.State.Services.HasSynced))
             {
                 var state = _services.Update(_projection.State.Services, ServicesPerBatch);
-                _projection.SetSlice(state.With(_options.Services, state.AreRead || !_services.HasChanged));
+                _projection.SetSlice(state.With(_options.Services, state.HasSynced || !_services.HasChanged));
                 await Task.Yield();
                 cancellationToken.ThrowIfCancellationRequested();
             }
@@ -165,7 +165,7 @@ internal sealed class ServiceFollower : IAgentPart, IStatusSource
         // Changes that arrive during this write, or are not in the state yet, remain as reasons for the next event.
         var (recordedReasons, omitted) = _services.HasChanged ? (0, 0) : (_reasons.Count, _omittedReasons);
         var reason = _journal.State.Scope != state.Scope ? $"--services is {state.Scope.ToString().ToLowerInvariant()}"
-            : !_journal.State.AreRead && state.AreRead ? "the cluster's Services have been read"
+            : !_journal.State.HasSynced && state.HasSynced ? "the cluster's Services have been read"
             : _omittedReasons == 0 ? string.Join("; ", _reasons.Distinct())
             : $"{string.Join("; ", _reasons.Distinct())}; and {_omittedReasons} more";
         if (!ReferenceEquals(state, _recorded))
@@ -189,7 +189,7 @@ internal sealed class ServiceFollower : IAgentPart, IStatusSource
             yield return "Services may be stale, because this agent may not read them: apply the ClusterRole of this release's manifests";
         else if (fault is not null)
             yield return $"Services may be stale: {fault.Reason}";
-        else if (!_projection.State.Services.AreRead)
+        else if (!_projection.State.Services.HasSynced)
             yield return "the cluster's Services have not been read yet";
         if (_fault is not null)
             yield return $"this node's Services can't be journalled: {_fault}";

@@ -5,12 +5,12 @@ using Fabric.Messages;
 namespace Fabric.Services;
 
 /// <summary>A change of a node's Service state: everything that changed at one moment.</summary>
-/// <param name="Because">The object changes that caused it, as a sentence: "EndpointSlice shop/web-5xq2r changed".</param>
+/// <param name="Reason">The object changes that caused it, as a sentence: "EndpointSlice shop/web-5xq2r changed".</param>
 /// <param name="Frontends">New frontends, and those in which more than the endpoints changed, each in full.</param>
 /// <param name="Removed">The ids of frontends that are gone.</param>
 /// <param name="Endpoints">For the other frontends, which endpoints changed.</param>
 public sealed record ServicesChanged(
-    [property: Redact(Sensitive.Description), JsonPropertyName("because")] string Because,
+    [property: Redact(Sensitive.Description), JsonPropertyName("because")] string Reason,
     ImmutableArray<ServiceFrontend> Frontends,
     ImmutableArray<uint> Removed,
     ImmutableArray<EndpointsChanged> Endpoints) : IEvent
@@ -22,12 +22,12 @@ public sealed record ServicesChanged(
     /// <summary>True once all the cluster's Services have been read and recorded; false when the agent stops watching them; null if unchanged.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     [JsonPropertyName("areRead")]
-    public bool? AreRead { get; init; }
+    public bool? HasSynced { get; init; }
 
     [JsonIgnore]
-    public bool IsEmpty => Scope is null && AreRead is null && Frontends.IsEmpty && Removed.IsEmpty && Endpoints.IsEmpty;
+    public bool IsEmpty => Scope is null && HasSynced is null && Frontends.IsEmpty && Removed.IsEmpty && Endpoints.IsEmpty;
 
-    public string Describe() => Because;
+    public string Describe() => Reason;
 
     /// <summary>The event with one more frontend's change.</summary>
     /// <param name="old">Null: it is new.</param>

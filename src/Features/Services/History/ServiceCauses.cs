@@ -15,7 +15,7 @@ internal static class ServiceCauses
         var changes = Describe("no longer serves", "no longer serve", before.Where(b => after.All(a => !IsSame(a, b))))
             .Concat(Describe("serves now", "serve now", after.Where(a => before.All(b => !IsSame(a, b)))));
         var link = CauseLink.Of(flip.Event);
-        return new CauseChain([link with { Text = string.Join(": ", [e.Because, .. changes]) }], null);
+        return new CauseChain([link with { Text = string.Join(": ", [e.Reason, .. changes]) }], null);
 
         IEnumerable<string> Describe(string singular, string plural, IEnumerable<ServiceEndpoint> endpoints)
         {

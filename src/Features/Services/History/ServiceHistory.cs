@@ -88,7 +88,7 @@ public sealed class ServiceHistory : FeatureJournal
 }
 
 /// <inheritdoc cref="PastSlice"/>
-public sealed record PastServices(ServiceState State, long Ordering, string? StoppedAt)
+public sealed record PastServices(ServiceState State, long Ordering, string? StopReason)
 {
     internal static PastServices Of(PastSlice past) => new((ServiceState)past.State, past.Ordering, past.StopReason);
 }

@@ -30,7 +30,7 @@ public static class ServiceResults
     public static async Task<ServicesResult> ServicesAsync(this HistoricalResults results, CancellationToken cancellationToken)
     {
         var past = await ServiceHistory.AtAsync(results.History.Path, FeatureJournal.QueryTime(results.History, results.Snapshot.At), cancellationToken);
-        var asOf = results.Snapshot.AsOf is { StoppedAt: null } complete ? complete with { StoppedAt = past.StoppedAt } : results.Snapshot.AsOf;
+        var asOf = results.Snapshot.AsOf is { StoppedAt: null } complete ? complete with { StoppedAt = past.StopReason } : results.Snapshot.AsOf;
         return Services(results.Snapshot with { State = results.Snapshot.State.With(past.State), AsOf = asOf }, [], []);
     }
 }

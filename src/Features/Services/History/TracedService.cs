@@ -16,18 +16,18 @@ public sealed record TracedService(ServiceFrontend Frontend, IpAddress Address, 
     public string? Fault { get; init; }
 
     /// <param name="nodes">The nodes, each with its Service state at that time.</param>
-    /// <param name="announced">Where external clients reach the target; a plain destination if the client is not external.</param>
+    /// <param name="destination">Where external clients reach the target; a plain destination if the client is not external.</param>
     /// <returns>Null if the packet is not to a Service, or if the host translates it.</returns>
-    public static TracedService? Find(ImmutableArray<PastNode> nodes, PacketQuery query, Destination announced)
+    public static TracedService? Find(ImmutableArray<PastNode> nodes, PacketQuery query, Destination destination)
     {
         if (nodes.Any(node => HasPod(node, query.Target)))
             return null;
-        if (announced.IngressNode is { } entry)
+        if (destination.IngressNode is { } entry)
             return FindOnNode(entry, query, isExternal: true);
         if (nodes.FirstOrDefault(node => HasPod(node, query.Source)) is { } client)
             return FindOnNode(client, query, isExternal: false);
         // No journal records which node receives packets for another load balancer's address, so the first node that would serve them is assumed.
-        return announced.Findings.IsEmpty && query is { Source.Address: { } source, Target.Address: not null } && PacketLocator.IsExternal(nodes, source)
+        return destination.Findings.IsEmpty && query is { Source.Address: { } source, Target.Address: not null } && PacketLocator.IsExternal(nodes, source)
             ? nodes.Where(node => node.State.Services.Scope == ServiceScope.All)
                 .Select(node => FindOnNode(node, query, isExternal: true)).OfType<TracedService>()
                 .OrderBy(service => service.Endpoints.IsEmpty).FirstOrDefault()

@@ -43,7 +43,7 @@ internal sealed class AddressEventReporter(IKubernetesApi api, NodeName node,
         if (readState() is not ({ } addresses, { } assignments))
             return true;
         // Other kinds of owners report their nodes in their own way.
-        var services = addresses.Held.SelectMany(h => h.Value.Select(u => (Owner: u.Holder, Address: h.Key)))
+        var services = addresses.Allocations.SelectMany(h => h.Value.Select(u => (Owner: u.Owner, Address: h.Key)))
             .Where(h => h.Owner.Kind == ServiceObject.Resource.Kind).ToLookup(h => h.Owner, h => h.Address);
         foreach (var gone in _reported.Keys.Except(services.Select(s => s.Key.Uid), StringComparer.Ordinal).ToList())
             _reported.Remove(gone);
@@ -51,7 +51,7 @@ internal sealed class AddressEventReporter(IKubernetesApi api, NodeName node,
         {
             var since = _reported.GetValueOrDefault(service.Key.Uid, time.GetUtcNow() - MaxChangeAge);
             ImmutableArray<(IpAddress Address, AddressAssignments.Assignment Assignment)> changed =
-                [.. service.Where(assignments.Places.ContainsKey).Select(a => (a, assignments.Places[a])).Where(p => p.Item2.Since > since)];
+                [.. service.Where(assignments.ByAddress.ContainsKey).Select(a => (a, assignments.ByAddress[a])).Where(p => p.Item2.Since > since)];
             if (changed.IsEmpty || changed.Any(p => p.Assignment.Node is null && time.GetUtcNow() - p.Assignment.Since < UnannouncedGrace))
                 continue;
             if (!await TryReportAsync(service.Key, changed, cancellationToken))

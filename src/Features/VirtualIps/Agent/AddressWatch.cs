@@ -72,7 +72,7 @@ internal sealed partial class AddressWatch(
         while (true)
         {
             var (seen, startedAt) = (assignments.Changes.Count, time.GetTimestamp());
-            if (assignments.State is { Places.IsEmpty: true, Failed.IsEmpty: true })
+            if (assignments.State is { ByAddress.IsEmpty: true, Failed.IsEmpty: true })
             {
                 // There is nothing to watch in a cluster without virtual IPs.
                 await assignments.Changes.WaitAsync(seen, cancellationToken);
@@ -148,10 +148,10 @@ internal sealed partial class AddressWatch(
     private IEnumerable<AddressAssignments.Command> PendingReports(ImmutableArray<NodeName> watched)
     {
         if (WithdrawReason is { } reason)
-            return assignments.State?.IsReady(self) == true ? [new AddressAssignments.Command.Fail(self, reason)] : [];
+            return assignments.State?.IsReady(self) == true ? [new AddressAssignments.Command.FailNode(self, reason)] : [];
         if (_healthy is { Failure: not null } healthy && time.GetElapsedTime(healthy.At) >= RecoveryDelay)
             return [new AddressAssignments.Command.RecoverNode(self)];
-        return watched.Where(HasFailed).Select(n => new AddressAssignments.Command.Fail(
+        return watched.Where(HasFailed).Select(n => new AddressAssignments.Command.FailNode(
             n, $"its machine has not answered node {self} for {_liveness.UnansweredFor(n)!.Value.TotalSeconds:0.0} s", self));
     }
 
@@ -164,7 +164,7 @@ internal sealed partial class AddressWatch(
     private async Task ReportAsync(AddressAssignments.Command report, CancellationToken cancellationToken)
     {
         var newest = await WithTimeoutAsync(ReportTimeout, token => assignments.AskAsync(report, token), cancellationToken);
-        if (report is AddressAssignments.Command.Fail { ReportedBy: not null } failure && newest?.Failed.ContainsKey(failure.Node) == true)
+        if (report is AddressAssignments.Command.FailNode { ReportedBy: not null } failure && newest?.Failed.ContainsKey(failure.Node) == true)
             log.LogWarning("node {Node} loses its virtual IPs: {Reason}", failure.Node, failure.Reason);
     }
 

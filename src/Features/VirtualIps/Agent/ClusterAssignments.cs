@@ -25,10 +25,10 @@ public sealed class ClusterAssignments(
     {
         get
         {
-            var known = new KnownAssignments(assignments.State is null ? 0 : assignments.SequenceNr, assignments.State);
-            if (link.Entities?.Get(AddressAssignments.Stream) is { } writer && writer.SequenceNr > known.SequenceNr)
-                known = new KnownAssignments(writer.SequenceNr, writer.State);
-            return _received?.SequenceNr > known.SequenceNr ? _received : known;
+            var latest = new KnownAssignments(assignments.State is null ? 0 : assignments.SequenceNr, assignments.State);
+            if (link.Entities?.Get(AddressAssignments.Stream) is { } writer && writer.SequenceNr > latest.SequenceNr)
+                latest = new KnownAssignments(writer.SequenceNr, writer.State);
+            return _received?.SequenceNr > latest.SequenceNr ? _received : latest;
         }
     }
 
@@ -41,22 +41,22 @@ public sealed class ClusterAssignments(
         if (link.Entities?.Get(AddressAssignments.Stream) is not { } entity)
             return null;
         var before = State;
-        var answer = await (command is null ? entity.RefreshAsync(cancellationToken) : entity.AskAsync(command, cancellationToken));
+        var result = await (command is null ? entity.RefreshAsync(cancellationToken) : entity.AskAsync(command, cancellationToken));
         if (!ReferenceEquals(before, State))
             Changes.Raise();
-        return answer is AskResult.Replied ? entity.State : null;
+        return result is AskResult.Replied ? entity.State : null;
     }
 
     public async Task<bool> QueryAgentsAsync(ImmutableArray<NodeName> nodes, CancellationToken cancellationToken)
     {
         var sequenceNr = Latest.SequenceNr;
-        var answers = await Task.WhenAll(nodes.Select(n => otherAgents.QueryAsync(n, sequenceNr, cancellationToken)));
-        if (answers.Where(a => a?.State is not null).MaxBy(a => a!.SequenceNr) is { } newest && newest.SequenceNr > Latest.SequenceNr)
+        var responses = await Task.WhenAll(nodes.Select(n => otherAgents.QueryAsync(n, sequenceNr, cancellationToken)));
+        if (responses.Where(a => a?.State is not null).MaxBy(a => a!.SequenceNr) is { } newest && newest.SequenceNr > Latest.SequenceNr)
         {
             _received = newest;
             Changes.Raise();
         }
-        return answers.Any(a => a is not null);
+        return responses.Any(a => a is not null);
     }
 }
 

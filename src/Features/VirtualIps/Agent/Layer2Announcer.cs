@@ -14,5 +14,5 @@ internal sealed class Layer2Announcer(IVirtualIpDriver kernel) : IVirtualIpAnnou
     public Task AnnounceAsync(ImmutableArray<IpAddress> addresses, AddressAssignments.State? assignments, CancellationToken cancellationToken) =>
         assignments is null && !addresses.IsEmpty ? kernel.RenewAsync(AddressAssignments.AddressLifetime, cancellationToken)
         : kernel.ConfigureAsync(
-            [.. addresses.Select(a => new VirtualIp(a, assignments!.Places[a].Binding))], AddressAssignments.AddressLifetime, cancellationToken);
+            [.. addresses.Select(a => new VirtualIp(a, assignments!.ByAddress[a].Binding))], AddressAssignments.AddressLifetime, cancellationToken);
 }

@@ -16,7 +16,7 @@ internal sealed class RemoteAssignments(AgentRemoting? remoting, NodeProjection 
     {
         if (remoting is null)
             return null;
-        var underlay = projection.State.Tunnels.GetValueOrDefault(node) is { Vteps: [var vtep, ..] } ? vtep.ToNet() : null;
+        var underlay = projection.State.Tunnels.GetValueOrDefault(node) is { Vteps: [var vtep, ..] } ? vtep.ToIPAddress() : null;
         var query = string.Create(CultureInfo.InvariantCulture, $"{VirtualIpPaths.AddressAssignments}?after={after}");
         var status = 0;
         using var body = new MemoryStream();

@@ -51,7 +51,7 @@ internal static class VirtualIpParts
     public static IServiceCollection AddInterfacePublisher(this IServiceCollection services, Action<IServiceProvider, Action> onNetworkChange) => services
         .AddPart(s =>
         {
-            var publisher = new InterfacePublisher(LocalAddresses.ReadInterfaces, s.GetRequiredService<ClusterLink>().Publish,
+            var publisher = new InterfacePublisher(LocalAddresses.ReadInterfaces, s.GetRequiredService<ClusterLink>().PublishInterfaces,
                 s.GetRequiredService<TimeProvider>(), s.GetLogger<InterfacePublisher>());
             publisher.PublishNow();
             onNetworkChange(s, publisher.Wake);

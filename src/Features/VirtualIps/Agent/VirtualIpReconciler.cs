@@ -74,12 +74,12 @@ internal sealed class VirtualIpReconciler(
             fault = e;
         }
         foreach (var address in wanted.Except(Announced))
-            log.LogInformation("this node announces {Address} now: {Reason}", address, assignments.State?.Places.GetValueOrDefault(address)?.Reason);
+            log.LogInformation("this node announces {Address} now: {Reason}", address, assignments.State?.ByAddress.GetValueOrDefault(address)?.Reason);
         // After a transient failure, the host may still have the addresses that should have been removed.
         var leftover = fault?.IsTransient == true ? Announced.Except(wanted).ToImmutableArray() : [];
         foreach (var address in Announced.Except(wanted).Except(leftover))
             log.LogInformation("this node no longer announces {Address}: {Reason}",
-                address, watch.WithdrawReason ?? assignments.State?.Places.GetValueOrDefault(address)?.Reason ?? "it was released");
+                address, watch.WithdrawReason ?? assignments.State?.ByAddress.GetValueOrDefault(address)?.Reason ?? "it was released");
         Announced = [.. wanted, .. leftover];
         SetFault(fault);
         return fault is null;

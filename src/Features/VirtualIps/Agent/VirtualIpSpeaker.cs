@@ -30,7 +30,7 @@ internal sealed class VirtualIpSpeaker(NodeName self, IAddressAssignments assign
     {
         metrics.Set("fabric_addresses_answered", "Virtual IPs that this node announces.", _reconcilers.SelectMany(r => r.Announced).Distinct().Count());
         metrics.Set("fabric_addresses_unanswered", "Allocated virtual IPs that no node announces.",
-            _lastState?.Places.Values.Count(p => p.Node is null) ?? 0);
+            _lastState?.ByAddress.Values.Count(p => p.Node is null) ?? 0);
         return Task.CompletedTask;
     }
 

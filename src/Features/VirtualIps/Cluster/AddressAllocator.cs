@@ -11,26 +11,26 @@ internal static class AddressAllocator
 {
     public static Decision Allocate(State state, Command.AllocateIp request, DateTimeOffset at)
     {
-        var current = state.Find(request.Holder.Uid, request.IsV6);
+        var current = state.Find(request.Owner.Uid, request.IsV6);
         if (current is var (address, allocation) && (request.Requested is null || request.Requested == address))
         {
             var mustRelease = MustRelease(state, address, request);
             if (allocation.Sharing == request.Sharing && !mustRelease)
                 return Decision.AcceptAndReply(new Reply.IpAllocated(address));
-            return !mustRelease && OtherAllocations(state, address, request.Holder.Uid).All(u => CanShare(u, request))
+            return !mustRelease && OtherAllocations(state, address, request.Owner.Uid).All(u => CanShare(u, request))
                 ? Decision.AcceptAndReply(new Reply.IpAllocated(address),
-                    new ClusterAddressEvent.VirtualIpAllocated(address, allocation.Pool, allocation.Holder, at, request.Sharing))
+                    new ClusterAddressEvent.VirtualIpAllocated(address, allocation.Pool, allocation.Owner, at, request.Sharing))
                 : Decision.AcceptAndReply(new Reply.IpAllocated(null), new ClusterAddressEvent.VirtualIpReleased(
-                    address, allocation.Holder, $"{OtherOwnerNames(state, address, request.Holder.Uid)} has it too, and they can't share it any more", at));
+                    address, allocation.Owner, $"{OtherOwnerNames(state, address, request.Owner.Uid)} has it too, and they can't share it any more", at));
         }
         if ((request.Requested is { } requested ? CheckRequested(state, request, requested) : null) is { } refusal)
             return new Decision.Rejected(refusal);
         if ((request.Requested ?? Choose(state, request)) is not { } chosen)
             return Decision.Reject(RejectionCode.PoolExhausted, DescribeExhaustion(state, request));
-        var allocated = new ClusterAddressEvent.VirtualIpAllocated(chosen, PoolOf(state, request, chosen)!, request.Holder, at, request.Sharing);
+        var allocated = new ClusterAddressEvent.VirtualIpAllocated(chosen, PoolOf(state, request, chosen)!, request.Owner, at, request.Sharing);
         return current is var (old, former)
             ? Decision.AcceptAndReply(new Reply.IpAllocated(chosen),
-                new ClusterAddressEvent.VirtualIpReleased(old, former.Holder, $"{request.Holder} asks for {chosen} instead", at), allocated)
+                new ClusterAddressEvent.VirtualIpReleased(old, former.Owner, $"{request.Owner} asks for {chosen} instead", at), allocated)
             : Decision.AcceptAndReply(new Reply.IpAllocated(chosen), allocated);
     }
 
@@ -38,14 +38,14 @@ internal static class AddressAllocator
     {
         if (PoolOf(state, request, requested) is null)
             return new Rejection(RejectionCode.AddressOutOfRange, $"{requested} is in no matching address pool ({DescribePools(state, request)})");
-        if (PublisherOf(state, request, requested) is { } publisher)
-            return new Rejection(RejectionCode.AddressInUse, $"{requested} is in use by {publisher}");
+        if (StatusOwnerOf(state, request, requested) is { } statusOwner)
+            return new Rejection(RejectionCode.AddressInUse, $"{requested} is in use by {statusOwner}");
         if (IsAvailable(state, requested, request))
             return null;
-        var inUse = $"{requested} is in use by {OtherOwnerNames(state, requested, request.Holder.Uid)}";
+        var inUse = $"{requested} is in use by {OtherOwnerNames(state, requested, request.Owner.Uid)}";
         if (request.Sharing is null)
             return new Rejection(RejectionCode.AddressInUse, inUse);
-        return new Rejection(RejectionCode.AddressInUse, OtherAllocations(state, requested, request.Holder.Uid).All(u => CanShare(u, request))
+        return new Rejection(RejectionCode.AddressInUse, OtherAllocations(state, requested, request.Owner.Uid).All(u => CanShare(u, request))
             ? $"{inUse}: with externalTrafficPolicy Local, only Services with the same namespace and selector share an address"
             : $"{inUse}, which does not share it by the same key, or has one of its ports");
     }
@@ -57,7 +57,7 @@ internal static class AddressAllocator
         if (request.Sharing is { } sharing && Find(state.Index.BySharingKey[sharing.Key].Where(a => IsAvailable(state, a, request))) is { } shared)
             return shared;
         // An object that is deleted and recreated gets its address back.
-        if (Find(state.Index.QuarantinedFor(request.Holder)) is { } former)
+        if (Find(state.Index.QuarantinedFor(request.Owner)) is { } former)
             return former;
         foreach (var range in RangesFor(state, request))
         {
@@ -67,21 +67,21 @@ internal static class AddressAllocator
         return state.Index.Count(RangesFor(state, request)).Quarantined == 0 ? null : Find(state.Index.ByAge.Select(r => r.Address));
 
         IpAddress? Find(IEnumerable<IpAddress> addresses) => addresses
-            .Where(a => a.IsV6 == request.IsV6 && PoolOf(state, request, a) is not null && PublisherOf(state, request, a) is null)
+            .Where(a => a.IsV6 == request.IsV6 && PoolOf(state, request, a) is not null && StatusOwnerOf(state, request, a) is null)
             .Select(a => (IpAddress?)a).FirstOrDefault();
     }
 
     private static IpAddress? LowestFree(State state, Command.AllocateIp request, AddressRange range)
     {
         var free = state.Index.LowestFree(range);
-        while (free is { } address && PublisherOf(state, request, address) is not null)
+        while (free is { } address && StatusOwnerOf(state, request, address) is not null)
             free = address == range.Last ? null : state.Index.LowestFree(new AddressRange(address.Plus(1), range.Last));
         return free;
     }
 
     /// <summary>The other object whose status has an address that Fabric has not assigned; null if there is none.</summary>
-    private static AddressOwner? PublisherOf(State state, Command.AllocateIp request, IpAddress address) =>
-        address == request.Preferred || state.Held.ContainsKey(address) ? null : request.Published.GetValueOrDefault(address);
+    private static AddressOwner? StatusOwnerOf(State state, Command.AllocateIp request, IpAddress address) =>
+        address == request.Preferred || state.Allocations.ContainsKey(address) ? null : request.Published.GetValueOrDefault(address);
 
     /// <summary>
     /// Whether an owner must release an address that it shares with an incompatible owner. The policy Local restricts the nodes, so the owner with that policy
@@ -89,17 +89,17 @@ internal static class AddressAllocator
     /// </summary>
     private static bool MustRelease(State state, IpAddress address, Command.AllocateIp request)
     {
-        var earlier = state.Held[address].TakeWhile(u => u.Holder.Uid != request.Holder.Uid);
+        var earlier = state.Allocations[address].TakeWhile(u => u.Owner.Uid != request.Owner.Uid);
         return request.IsLocal
-            && state.Held[address].Any(u => request.Incompatible.TryGetValue(u.Holder.Uid, out var isLocal) && (!isLocal || earlier.Contains(u)));
+            && state.Allocations[address].Any(u => request.Incompatible.TryGetValue(u.Owner.Uid, out var isLocal) && (!isLocal || earlier.Contains(u)));
     }
 
     private static bool CanShare(VirtualIpAllocation other, Command.AllocateIp request) =>
         request.Sharing is { } sharing && other.Sharing?.CanShareWith(sharing) == true;
 
     /// <summary>Whether the address is free, or its current owners can share it with this owner.</summary>
-    private static bool IsAvailable(State state, IpAddress address, Command.AllocateIp request) => OtherAllocations(state, address, request.Holder.Uid)
-        .All(u => CanShare(u, request) && !request.Incompatible.ContainsKey(u.Holder.Uid));
+    private static bool IsAvailable(State state, IpAddress address, Command.AllocateIp request) => OtherAllocations(state, address, request.Owner.Uid)
+        .All(u => CanShare(u, request) && !request.Incompatible.ContainsKey(u.Owner.Uid));
 
     private static string? PoolOf(State state, Command.AllocateIp request, IpAddress address) =>
         request.Pools.FirstOrDefault(p => state.Pools.GetValueOrDefault(p, []).Any(r => r.Contains(address)));
@@ -122,5 +122,5 @@ internal static class AddressAllocator
         "; ", request.Pools.Where(state.Pools.ContainsKey).Select(p => $"{p}: {string.Join(", ", state.Pools[p])}").DefaultIfEmpty("there is none"));
 
     private static string OtherOwnerNames(State state, IpAddress address, string exceptUid) =>
-        string.Join(", ", OtherAllocations(state, address, exceptUid).Select(u => u.Holder));
+        string.Join(", ", OtherAllocations(state, address, exceptUid).Select(u => u.Owner));
 }

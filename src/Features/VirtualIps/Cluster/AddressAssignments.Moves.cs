@@ -26,11 +26,11 @@ public sealed partial class AddressAssignments
         var moves = new List<(AssignedAddress To, string Reason)>();
         var unassigned = new List<(IpAddress Address, Assignment? Before, ImmutableArray<NodeName>? Candidates)>();
         IEnumerable<(IpAddress Address, ImmutableArray<NodeName>? Candidates)> wanted =
-            sync is null ? state.Places.Select(p => (p.Key, p.Value.Among)) : sync.Candidates.Select(w => (w.Key, w.Value));
+            sync is null ? state.ByAddress.Select(p => (p.Key, p.Value.Candidates)) : sync.Candidates.Select(w => (w.Key, w.Value));
         foreach (var (address, candidates) in wanted)
         {
-            var before = state.Places.GetValueOrDefault(address);
-            if (before?.Node is not { } node || candidates?.Contains(node) == false || !load.TryIncrement(node))
+            var before = state.ByAddress.GetValueOrDefault(address);
+            if (before?.Node is not { } node || candidates?.Contains(node) == false || !load.TryAddAddress(node))
                 unassigned.Add((address, before, candidates));
             else if (IsChanged(address, before, candidates))
                 moves.Add((new AssignedAddress(address, node, candidates, BindingOf(address, before)), before.Reason));
@@ -41,12 +41,12 @@ public sealed partial class AddressAssignments
             var details = sync?.Details.GetValueOrDefault(address);
             var reason = to is not null ? DescribeMove(state, sync, before, candidates, details?.MoveReason)
                 // Only a command with details knows why the list is empty.
-                : details is null && candidates is { IsEmpty: true } && before is { Among.IsEmpty: true } ? before.Reason
+                : details is null && candidates is { IsEmpty: true } && before is { Candidates.IsEmpty: true } ? before.Reason
                 : details?.UnassignedReason ?? DescribeUnassigned(state, candidates);
             if (before is not null && to is null && before.Node is null && before.Reason == reason && !IsChanged(address, before, candidates))
                 continue;
             if (to is { } node)
-                load.TryIncrement(node);
+                load.TryAddAddress(node);
             moves.Add((new AssignedAddress(address, to, candidates, BindingOf(address, before)), reason));
         }
         var bytes = 0;
@@ -56,12 +56,12 @@ public sealed partial class AddressAssignments
         AddressBinding? BindingOf(IpAddress address, Assignment? before) => sync?.Details.GetValueOrDefault(address) is { } now ? now.Binding : before?.Binding;
 
         bool IsChanged(IpAddress address, Assignment before, ImmutableArray<NodeName>? candidates) =>
-            !IsSame(before.Among, candidates) || before.Binding != BindingOf(address, before);
+            !IsSame(before.Candidates, candidates) || before.Binding != BindingOf(address, before);
     }
 
     /// <summary>The size of an address's lists as JSON, where each name has two quotes and a comma.</summary>
     private static int ListBytes(AssignedAddress assigned) =>
-        (assigned.Among ?? []).Select(n => n.Value).Concat(assigned.Binding?.Interfaces ?? []).Concat(assigned.Binding?.Ports ?? [])
+        (assigned.Candidates ?? []).Select(n => n.Value).Concat(assigned.Binding?.Interfaces ?? []).Concat(assigned.Binding?.Ports ?? [])
             .Sum(name => name.Length + 3);
 
     private static string DescribeMove(State state, Command.Sync? sync, Assignment? before, ImmutableArray<NodeName>? candidates, string? moveReason)

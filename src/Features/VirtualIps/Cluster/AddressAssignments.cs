@@ -56,7 +56,7 @@ public sealed partial class AddressAssignments : IReplicatedEntity<AddressAssign
         /// The other node that reports the failure. If two nodes can't reach each other, only the first report counts: otherwise both would lose their
         /// addresses.
         /// </param>
-        public sealed record Fail(NodeName Node, string Reason, NodeName? ReportedBy = null) : Command;
+        public sealed record FailNode(NodeName Node, string Reason, NodeName? ReportedBy = null) : Command;
 
         public sealed record RecoverNode(NodeName Node) : Command;
     }
@@ -67,25 +67,25 @@ public sealed partial class AddressAssignments : IReplicatedEntity<AddressAssign
     /// <param name="UnassignedReason">Why no node is eligible, if the Service's endpoints are not the reason.</param>
     public sealed record Details(AddressBinding? Binding, string? MoveReason = null, string? UnassignedReason = null);
 
-    /// <param name="Among">The candidate nodes; null for all eligible nodes.</param>
+    /// <param name="Candidates">The candidate nodes; null for all eligible nodes.</param>
     /// <param name="Reason">Why the address is assigned to this node, or to none.</param>
-    /// <param name="Since">When that began; a change of <paramref name="Among"/> alone does not count.</param>
-    public sealed record Assignment(NodeName? Node, [property: JsonPropertyName("among")] ImmutableArray<NodeName>? Among,
+    /// <param name="Since">When that began; a change of <paramref name="Candidates"/> alone does not count.</param>
+    public sealed record Assignment(NodeName? Node, [property: JsonPropertyName("among")] ImmutableArray<NodeName>? Candidates,
         string Reason, DateTimeOffset Since, AddressBinding? Binding = null)
     {
-        public bool IsCandidate(NodeName node) => Among?.Contains(node) != false;
+        public bool IsCandidate(NodeName node) => Candidates?.Contains(node) != false;
     }
 
     public sealed record Failure(string Reason, DateTimeOffset Since);
 
     /// <param name="Nodes">The nodes that may announce addresses.</param>
-    /// <param name="Barred">The ineligible members, each with the reason.</param>
+    /// <param name="Ineligible">The ineligible members, each with the reason.</param>
     /// <param name="Failed">Those of <paramref name="Nodes"/> that have failed.</param>
-    /// <param name="Places">The assignment of each address.</param>
+    /// <param name="ByAddress">The assignment of each address.</param>
     public sealed record State(ImmutableSortedSet<NodeName> Nodes,
-        [property: JsonPropertyName("barred")] ImmutableSortedDictionary<NodeName, string> Barred,
+        [property: JsonPropertyName("barred")] ImmutableSortedDictionary<NodeName, string> Ineligible,
         ImmutableSortedDictionary<NodeName, Failure> Failed,
-        [property: JsonPropertyName("places")] ImmutableSortedDictionary<IpAddress, Assignment> Places)
+        [property: JsonPropertyName("places")] ImmutableSortedDictionary<IpAddress, Assignment> ByAddress)
     {
         public bool IsReady(NodeName node) => Nodes.Contains(node) && !Failed.ContainsKey(node);
 
@@ -93,7 +93,7 @@ public sealed partial class AddressAssignments : IReplicatedEntity<AddressAssign
         public ImmutableSortedSet<NodeName> ReadyNodes() => Nodes.Except(Failed.Keys);
 
         /// <summary>The addresses that a node announces, sorted.</summary>
-        public ImmutableArray<IpAddress> AddressesOn(NodeName node) => [.. Places.Where(p => p.Value.Node == node).Select(p => p.Key)];
+        public ImmutableArray<IpAddress> AddressesOn(NodeName node) => [.. ByAddress.Where(p => p.Value.Node == node).Select(p => p.Key)];
     }
 
     public string Kind => PersistenceKind;
@@ -112,7 +112,7 @@ public sealed partial class AddressAssignments : IReplicatedEntity<AddressAssign
         ImmutableArray<IEvent> events = command switch
         {
             Command.Sync sync => [.. SyncEvents(state, sync)],
-            Command.Fail fail => state.IsReady(fail.Node) && (fail.ReportedBy is not { } reporter || state.IsReady(reporter))
+            Command.FailNode fail => state.IsReady(fail.Node) && (fail.ReportedBy is not { } reporter || state.IsReady(reporter))
                 ? [new AssignmentEvent.AddressNodeFailed(fail.Node, fail.Reason, at)]
                 : [],
             Command.RecoverNode recover => state.Failed.ContainsKey(recover.Node) ? [new AssignmentEvent.AddressNodeRecovered(recover.Node)] : [],
@@ -131,20 +131,20 @@ public sealed partial class AddressAssignments : IReplicatedEntity<AddressAssign
         AssignmentEvent.AddressNodeRecovered x => state with { Failed = state.Failed.Remove(x.Node) },
         AssignmentEvent.AddressesAssigned x => state with
         {
-            Places = state.Places.SetItems(x.Addresses.Select(a => KeyValuePair.Create(a.Address, new Assignment(a.Node, a.Among, x.Reason,
-                state.Places.GetValueOrDefault(a.Address) is { } before && (before.Node, before.Reason) == (a.Node, x.Reason) ? before.Since : x.At,
+            ByAddress = state.ByAddress.SetItems(x.Addresses.Select(a => KeyValuePair.Create(a.Address, new Assignment(a.Node, a.Candidates, x.Reason,
+                state.ByAddress.GetValueOrDefault(a.Address) is { } before && (before.Node, before.Reason) == (a.Node, x.Reason) ? before.Since : x.At,
                 a.Binding)))),
         },
-        AssignmentEvent.AssignmentsRemoved x => state with { Places = state.Places.RemoveRange(x.Addresses) },
+        AssignmentEvent.AssignmentsRemoved x => state with { ByAddress = state.ByAddress.RemoveRange(x.Addresses) },
         _ => throw new UnreachableException(e.ToString()),
     };
 
     public State Merge(StateMerge<State> merge)
     {
-        var ineligible = merge.MergeEntries(s => s.Barred);
+        var ineligible = merge.MergeEntries(s => s.Ineligible);
         var nodes = merge.Replica.Nodes.Union(merge.Stored.Nodes.Except(merge.Base.Nodes)).Except(ineligible.Keys);
         var failed = merge.MergeEntries(s => s.Failed);
-        return new State(nodes, ineligible, failed.RemoveRange(failed.Keys.Except(nodes)), merge.MergeEntries(s => s.Places));
+        return new State(nodes, ineligible, failed.RemoveRange(failed.Keys.Except(nodes)), merge.MergeEntries(s => s.ByAddress));
     }
 
     public IEnumerable<Effect> React(State state, IEvent e) => [];
@@ -153,11 +153,11 @@ public sealed partial class AddressAssignments : IReplicatedEntity<AddressAssign
 
     private static State ApplyNodeChanges(State state, AssignmentEvent.AddressNodesChanged e)
     {
-        ImmutableArray<NodeName> removed = [.. e.Left, .. e.Barred.Select(b => b.Node)];
+        ImmutableArray<NodeName> removed = [.. e.Left, .. e.Ineligible.Select(b => b.Node)];
         return state with
         {
             Nodes = state.Nodes.Except(removed).Union(e.Added),
-            Barred = state.Barred.RemoveRange(e.Left).RemoveRange(e.Added).SetItems(e.Barred.Select(b => KeyValuePair.Create(b.Node, b.Reason))),
+            Ineligible = state.Ineligible.RemoveRange(e.Left).RemoveRange(e.Added).SetItems(e.Ineligible.Select(b => KeyValuePair.Create(b.Node, b.Reason))),
             Failed = state.Failed.RemoveRange(removed),
         };
     }
@@ -168,13 +168,13 @@ public sealed partial class AddressAssignments : IReplicatedEntity<AddressAssign
         var nodes = new AssignmentEvent.AddressNodesChanged(
             [.. eligible.Except(state.Nodes)],
             [
-                .. sync.Nodes.Where(n => n.Value is not null && state.Barred.GetValueOrDefault(n.Key) != n.Value)
+                .. sync.Nodes.Where(n => n.Value is not null && state.Ineligible.GetValueOrDefault(n.Key) != n.Value)
                     .Select(n => new IneligibleNode(n.Key, n.Value!)),
             ],
-            [.. state.Nodes.Union(state.Barred.Keys).Where(n => !sync.Nodes.ContainsKey(n))]);
-        if (nodes is not { Added.IsEmpty: true, Barred.IsEmpty: true, Left.IsEmpty: true })
+            [.. state.Nodes.Union(state.Ineligible.Keys).Where(n => !sync.Nodes.ContainsKey(n))]);
+        if (nodes is not { Added.IsEmpty: true, Ineligible.IsEmpty: true, Left.IsEmpty: true })
             yield return nodes;
-        ImmutableArray<IpAddress> released = [.. state.Places.Keys.Where(a => !sync.Candidates.ContainsKey(a))];
+        ImmutableArray<IpAddress> released = [.. state.ByAddress.Keys.Where(a => !sync.Candidates.ContainsKey(a))];
         if (!released.IsEmpty)
             yield return new AssignmentEvent.AssignmentsRemoved(released);
     }

@@ -20,7 +20,7 @@ internal sealed record AddressIndex(
 {
     private static readonly AddressIndex s_empty = new([], [], new([]), [], new([]), []);
 
-    public static AddressIndex Of(State state) => state.Held.Keys.Concat(state.Quarantined.Keys).Aggregate(s_empty, (index, a) => index.Add(state, a));
+    public static AddressIndex Of(State state) => state.Allocations.Keys.Concat(state.Quarantined.Keys).Aggregate(s_empty, (index, a) => index.Add(state, a));
 
     /// <summary>The state after an event, with an index derived from the previous state's.</summary>
     public static State Reindex(State before, State after, ImmutableArray<IpAddress> changed) =>
@@ -54,12 +54,12 @@ internal sealed record AddressIndex(
     private AddressIndex Add(State state, IpAddress address) => state.Quarantined.TryGetValue(address, out var quarantine)
         ? this with
         {
-            Taken = Taken.Add(address), Quarantined = Quarantined.Add(address), ByFormerOwner = ByFormerOwner.Add(WithoutUid(quarantine.Holder), address),
+            Taken = Taken.Add(address), Quarantined = Quarantined.Add(address), ByFormerOwner = ByFormerOwner.Add(WithoutUid(quarantine.Owner), address),
             ByAge = ByAge.Add((quarantine.Since, address)),
         }
-        : state.Held.GetValueOrDefault(address, []).Aggregate(this, (index, allocation) => index with
+        : state.Allocations.GetValueOrDefault(address, []).Aggregate(this, (index, allocation) => index with
         {
-            Taken = index.Taken.Add(address), ByOwner = index.ByOwner.SetItem((allocation.Holder.Uid, address.IsV6), address),
+            Taken = index.Taken.Add(address), ByOwner = index.ByOwner.SetItem((allocation.Owner.Uid, address.IsV6), address),
             BySharingKey = allocation.Sharing is { } sharing ? index.BySharingKey.Add(sharing.Key, address) : index.BySharingKey,
         });
 
@@ -67,12 +67,12 @@ internal sealed record AddressIndex(
         ? this with
         {
             Taken = Taken.Remove(address), Quarantined = Quarantined.Remove(address),
-            ByFormerOwner = ByFormerOwner.Remove(WithoutUid(quarantine.Holder), address),
+            ByFormerOwner = ByFormerOwner.Remove(WithoutUid(quarantine.Owner), address),
             ByAge = ByAge.Remove((quarantine.Since, address)),
         }
-        : state.Held.GetValueOrDefault(address, []).Aggregate(this, (index, allocation) => index with
+        : state.Allocations.GetValueOrDefault(address, []).Aggregate(this, (index, allocation) => index with
         {
-            Taken = index.Taken.Remove(address), ByOwner = index.ByOwner.Remove((allocation.Holder.Uid, address.IsV6)),
+            Taken = index.Taken.Remove(address), ByOwner = index.ByOwner.Remove((allocation.Owner.Uid, address.IsV6)),
             BySharingKey = allocation.Sharing is { } sharing ? index.BySharingKey.Remove(sharing.Key, address) : index.BySharingKey,
         });
 

@@ -42,7 +42,7 @@ public sealed class ClusterAddresses : IReplicatedEntity<ClusterAddresses.State>
         /// <param name="Requested">The specific address that the owner requests; null for any.</param>
         /// <param name="Preferred">The owner's previously published address, which is preferred if it is free.</param>
         /// <param name="Sharing">Null: it does not share its address.</param>
-        public sealed record AllocateIp(AddressOwner Holder, bool IsV6, ImmutableArray<string> Pools, IpAddress? Requested = null, IpAddress? Preferred = null,
+        public sealed record AllocateIp(AddressOwner Owner, bool IsV6, ImmutableArray<string> Pools, IpAddress? Requested = null, IpAddress? Preferred = null,
             AddressSharing? Sharing = null) : Command
         {
             /// <summary>Whether it has <c>externalTrafficPolicy: Local</c>.</summary>
@@ -55,7 +55,7 @@ public sealed class ClusterAddresses : IReplicatedEntity<ClusterAddresses.State>
             public ImmutableDictionary<IpAddress, AddressOwner> Published { get; init; } = ImmutableDictionary<IpAddress, AddressOwner>.Empty;
         }
 
-        public sealed record ReleaseIp(AddressOwner Holder, IpAddress Address, string Reason) : Command;
+        public sealed record ReleaseIp(AddressOwner Owner, IpAddress Address, string Reason) : Command;
 
         /// <summary>Ends quarantines that have expired by the caller's clock, unless the addresses have been allocated or released since.</summary>
         public sealed record EndQuarantine(ImmutableSortedDictionary<IpAddress, AddressQuarantine> Expired) : Command;
@@ -76,16 +76,16 @@ public sealed class ClusterAddresses : IReplicatedEntity<ClusterAddresses.State>
 
     /// <summary>The allocation of an address to one owner.</summary>
     public sealed record VirtualIpAllocation(
-        string Pool, [property: JsonPropertyName("holder")] AddressOwner Holder, DateTimeOffset Since, AddressSharing? Sharing);
+        string Pool, [property: JsonPropertyName("holder")] AddressOwner Owner, DateTimeOffset Since, AddressSharing? Sharing);
 
-    /// <param name="Holder">The last owner, which gets the address back immediately if it is recreated.</param>
-    public sealed record AddressQuarantine(string Pool, [property: JsonPropertyName("holder")] AddressOwner Holder, DateTimeOffset Since);
+    /// <param name="Owner">The last owner, which gets the address back immediately if it is recreated.</param>
+    public sealed record AddressQuarantine(string Pool, [property: JsonPropertyName("holder")] AddressOwner Owner, DateTimeOffset Since);
 
     /// <param name="Pools">The active pools, by name.</param>
-    /// <param name="Held">The allocated addresses, each with one allocation per owner.</param>
+    /// <param name="Allocations">The allocated addresses, each with one allocation per owner.</param>
     public sealed record State(
         ImmutableSortedDictionary<string, ImmutableArray<AddressRange>> Pools,
-        ImmutableSortedDictionary<IpAddress, ImmutableArray<VirtualIpAllocation>> Held,
+        ImmutableSortedDictionary<IpAddress, ImmutableArray<VirtualIpAllocation>> Allocations,
         ImmutableSortedDictionary<IpAddress, AddressQuarantine> Quarantined)
     {
         private AddressIndex? _index;
@@ -94,11 +94,11 @@ public sealed class ClusterAddresses : IReplicatedEntity<ClusterAddresses.State>
         public ImmutableSortedDictionary<string, ImmutableArray<AddressRange>> Pools { get; init; } = Pools.WithComparers(StringComparer.Ordinal);
 
         [JsonPropertyName("held")]
-        public ImmutableSortedDictionary<IpAddress, ImmutableArray<VirtualIpAllocation>> Held
+        public ImmutableSortedDictionary<IpAddress, ImmutableArray<VirtualIpAllocation>> Allocations
         {
             get;
             init => (field, _index) = (value, null);
-        } = Held;
+        } = Allocations;
 
         [JsonPropertyName("resting")]
         public ImmutableSortedDictionary<IpAddress, AddressQuarantine> Quarantined
@@ -115,7 +115,7 @@ public sealed class ClusterAddresses : IReplicatedEntity<ClusterAddresses.State>
         }
 
         public (IpAddress Address, VirtualIpAllocation Allocation)? Find(string ownerUid, bool isV6) =>
-            Index.ByOwner.TryGetValue((ownerUid, isV6), out var address) ? (address, Held[address].First(u => u.Holder.Uid == ownerUid)) : null;
+            Index.ByOwner.TryGetValue((ownerUid, isV6), out var address) ? (address, Allocations[address].First(u => u.Owner.Uid == ownerUid)) : null;
 
         /// <summary>How many of a pool's addresses are allocated, quarantined and free.</summary>
         public (int Used, int Quarantined, long Free) Count(ImmutableArray<AddressRange> ranges)
@@ -147,9 +147,9 @@ public sealed class ClusterAddresses : IReplicatedEntity<ClusterAddresses.State>
             ? [new ClusterAddressEvent.AddressPoolRemoved(remove.Pool, remove.Reason)]
             : []),
         Command.AllocateIp allocate => AddressAllocator.Allocate(state, allocate, at),
-        Command.ReleaseIp release => Done(state.Held.TryGetValue(release.Address, out var allocations)
-            && allocations.FirstOrDefault(u => u.Holder.Uid == release.Holder.Uid) is { } allocation
-            ? [new ClusterAddressEvent.VirtualIpReleased(release.Address, allocation.Holder, release.Reason, at)]
+        Command.ReleaseIp release => Done(state.Allocations.TryGetValue(release.Address, out var allocations)
+            && allocations.FirstOrDefault(u => u.Owner.Uid == release.Owner.Uid) is { } allocation
+            ? [new ClusterAddressEvent.VirtualIpReleased(release.Address, allocation.Owner, release.Reason, at)]
             : []),
         Command.EndQuarantine end => Done(end.Expired.Where(r => state.Quarantined.GetValueOrDefault(r.Key) == r.Value).Select(r => r.Key).ToImmutableArray()
             is { IsEmpty: false } expired ? [new ClusterAddressEvent.VirtualIpQuarantineEnded(expired)] : []),
@@ -162,8 +162,8 @@ public sealed class ClusterAddresses : IReplicatedEntity<ClusterAddresses.State>
         ClusterAddressEvent.AddressPoolRemoved x => state with { Pools = state.Pools.Remove(x.Pool) },
         ClusterAddressEvent.VirtualIpAllocated x => AddressIndex.Reindex(state, state with
         {
-            Held = state.Held.SetItem(
-                x.Address, [.. OtherAllocations(state, x.Address, x.Holder.Uid), new VirtualIpAllocation(x.Pool, x.Holder, x.At, x.Sharing)]),
+            Allocations = state.Allocations.SetItem(
+                x.Address, [.. OtherAllocations(state, x.Address, x.Owner.Uid), new VirtualIpAllocation(x.Pool, x.Owner, x.At, x.Sharing)]),
             Quarantined = state.Quarantined.Remove(x.Address),
         }, [x.Address]),
         ClusterAddressEvent.VirtualIpReleased x => AddressIndex.Reindex(state, ApplyRelease(state, x), [x.Address]),
@@ -175,16 +175,16 @@ public sealed class ClusterAddresses : IReplicatedEntity<ClusterAddresses.State>
     /// <remarks>An allocation made after the store lost its data wins, because it is already in its owner's status.</remarks>
     public State Merge(StateMerge<State> merge)
     {
-        var allocated = merge.Stored.Held.Where(h => !merge.Base.Held.ContainsKey(h.Key)).ToList();
-        var owners = allocated.SelectMany(h => h.Value.Select(allocation => (allocation.Holder.Uid, h.Key.IsV6))).ToHashSet();
-        var held = merge.MergeEntries(s => s.Held).SetItems(allocated);
-        foreach (var (address, allocations) in held.RemoveRange(allocated.Select(h => h.Key)))
+        var allocated = merge.Stored.Allocations.Where(h => !merge.Base.Allocations.ContainsKey(h.Key)).ToList();
+        var owners = allocated.SelectMany(h => h.Value.Select(allocation => (allocation.Owner.Uid, h.Key.IsV6))).ToHashSet();
+        var merged = merge.MergeEntries(s => s.Allocations).SetItems(allocated);
+        foreach (var (address, allocations) in merged.RemoveRange(allocated.Select(h => h.Key)))
         {
-            var remaining = allocations.RemoveAll(allocation => !owners.Add((allocation.Holder.Uid, address.IsV6)));
-            held = remaining.IsEmpty ? held.Remove(address) : held.SetItem(address, remaining);
+            var remaining = allocations.RemoveAll(allocation => !owners.Add((allocation.Owner.Uid, address.IsV6)));
+            merged = remaining.IsEmpty ? merged.Remove(address) : merged.SetItem(address, remaining);
         }
 
-        return new State(merge.MergeEntries(s => s.Pools), held, merge.MergeEntries(s => s.Quarantined).RemoveRange(held.Keys));
+        return new State(merge.MergeEntries(s => s.Pools), merged, merge.MergeEntries(s => s.Quarantined).RemoveRange(merged.Keys));
     }
 
     public IEnumerable<Effect> React(State state, IEvent e) => [];
@@ -193,16 +193,16 @@ public sealed class ClusterAddresses : IReplicatedEntity<ClusterAddresses.State>
 
     private static State ApplyRelease(State state, ClusterAddressEvent.VirtualIpReleased e)
     {
-        var remaining = OtherAllocations(state, e.Address, e.Holder.Uid).ToImmutableArray();
+        var remaining = OtherAllocations(state, e.Address, e.Owner.Uid).ToImmutableArray();
         if (!remaining.IsEmpty)
-            return state with { Held = state.Held.SetItem(e.Address, remaining) };
-        var pool = state.Held.GetValueOrDefault(e.Address, []).FirstOrDefault()?.Pool ?? "";
-        var quarantine = new AddressQuarantine(pool, e.Holder, e.At);
-        return state with { Held = state.Held.Remove(e.Address), Quarantined = state.Quarantined.SetItem(e.Address, quarantine) };
+            return state with { Allocations = state.Allocations.SetItem(e.Address, remaining) };
+        var pool = state.Allocations.GetValueOrDefault(e.Address, []).FirstOrDefault()?.Pool ?? "";
+        var quarantine = new AddressQuarantine(pool, e.Owner, e.At);
+        return state with { Allocations = state.Allocations.Remove(e.Address), Quarantined = state.Quarantined.SetItem(e.Address, quarantine) };
     }
 
     internal static IEnumerable<VirtualIpAllocation> OtherAllocations(State state, IpAddress address, string ownerUid) =>
-        state.Held.GetValueOrDefault(address, []).Where(u => u.Holder.Uid != ownerUid);
+        state.Allocations.GetValueOrDefault(address, []).Where(u => u.Owner.Uid != ownerUid);
 
     private static Decision Done(ImmutableArray<IEvent> events) => new Decision.Accepted(events, new Reply.Done());
 }

@@ -10,7 +10,7 @@ public sealed class NodeLoad(IEnumerable<NodeName> nodes)
     private readonly Dictionary<NodeName, uint> _hashes = [];
 
     /// <returns>False: the node can't announce addresses.</returns>
-    public bool TryIncrement(NodeName node)
+    public bool TryAddAddress(NodeName node)
     {
         if (!_counts.TryGetValue(node, out var count))
             return false;

@@ -7,10 +7,10 @@ namespace Fabric.VirtualIps;
 public static class VirtualIpStreams
 {
     public static FollowedStream<ClusterAddresses.State> Addresses { get; } =
-        new("addresses", new ClusterAddresses(), VirtualIpStateJson.Default.FollowedAddresses, s => s.Held.Count + s.Quarantined.Count);
+        new("addresses", new ClusterAddresses(), VirtualIpStateJson.Default.FollowedAddresses, s => s.Allocations.Count + s.Quarantined.Count);
 
     public static FollowedStream<AddressAssignments.State> AddressAssignments { get; } =
-        new("address-places", new AddressAssignments(), VirtualIpStateJson.Default.FollowedAssignments, s => s.Places.Count + s.Nodes.Count);
+        new("address-places", new AddressAssignments(), VirtualIpStateJson.Default.FollowedAssignments, s => s.ByAddress.Count + s.Nodes.Count);
 }
 
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,

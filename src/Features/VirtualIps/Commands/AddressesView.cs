@@ -22,12 +22,12 @@ internal static class AddressesView
         {
             var isUsed = e.State == "used";
             string[] details = verbose
-                ? [e.Pool, isUsed ? Humanize.Time(e.Since, result.At) : "", e.Place?.Among is { } candidates ? Humanize.List(candidates) : ""]
+                ? [e.Pool, isUsed ? Humanize.Time(e.Since, result.At) : "", e.Assignment?.Candidates is { } candidates ? Humanize.List(candidates) : ""]
                 : [];
             addresses.Add(isUsed
-                ? [e.Address.ToString(), e.Holder.ToString(), .. details, e.Place?.Node?.Value, Humanize.Time(e.Place?.Since, result.At),
-                    e.Place?.Reason ?? "not known yet"]
-                : [e.Address.ToString(), "", .. details, "", Humanize.Time(e.Since, result.At), $"quarantined: {e.Holder} had it last"]);
+                ? [e.Address.ToString(), e.Owner.ToString(), .. details, e.Assignment?.Node?.Value, Humanize.Time(e.Assignment?.Since, result.At),
+                    e.Assignment?.Reason ?? "not known yet"]
+                : [e.Address.ToString(), "", .. details, "", Humanize.Time(e.Since, result.At), $"quarantined: {e.Owner} had it last"]);
         }
         addresses.Write(output, Terminal.Columns(verbose));
         if (verbose)

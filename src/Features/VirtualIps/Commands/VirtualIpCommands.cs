@@ -22,6 +22,6 @@ internal sealed class VirtualIpCommands : ICommandSource, IKubectlCommand, INode
     public async Task<NodeName?> FindAsync(AgentClient agent, IpAddress address, CancellationToken cancellationToken)
     {
         var (_, result) = await agent.GetAsync(VirtualIpPaths.Addresses, VirtualIpResultJson.Default.AddressesResult, cancellationToken);
-        return result.Addresses.FirstOrDefault(a => a.Address == address)?.Place?.Node;
+        return result.Addresses.FirstOrDefault(a => a.Address == address)?.Assignment?.Node;
     }
 }

@@ -20,16 +20,16 @@ public abstract record AssignmentEvent : IEvent
         $"{string.Join(", ", addresses.Take(MaxNamed))}{(addresses.Length > MaxNamed ? $" and {addresses.Length - MaxNamed} more" : "")}";
 
     /// <summary>The set of nodes that may announce addresses has changed. Addresses on nodes that left it are reassigned in the same commit.</summary>
-    /// <param name="Barred">The nodes that have become ineligible, or whose reason has changed.</param>
+    /// <param name="Ineligible">The nodes that have become ineligible, or whose reason has changed.</param>
     /// <param name="Left">The nodes that are no longer members.</param>
     public sealed record AddressNodesChanged(
-        ImmutableArray<NodeName> Added, [property: JsonPropertyName("barred")] ImmutableArray<IneligibleNode> Barred,
+        ImmutableArray<NodeName> Added, [property: JsonPropertyName("barred")] ImmutableArray<IneligibleNode> Ineligible,
         ImmutableArray<NodeName> Left) : AssignmentEvent
     {
         public override string Describe() => string.Join("; ",
         [
             .. Added.IsEmpty ? [] : (string[])[$"{FormatNodes(Added)} may announce virtual IPs"],
-            .. Barred.GroupBy(b => b.Reason).Select(b => $"{FormatNodes([.. b.Select(n => n.Node)])} may not announce virtual IPs: {b.Key}"),
+            .. Ineligible.GroupBy(b => b.Reason).Select(b => $"{FormatNodes([.. b.Select(n => n.Node)])} may not announce virtual IPs: {b.Key}"),
             .. Left.IsEmpty ? [] : (string[])[$"{FormatNodes(Left)} may not announce virtual IPs: no longer a member"],
         ]);
 
@@ -66,10 +66,10 @@ public abstract record AssignmentEvent : IEvent
 public sealed record IneligibleNode(NodeName Node, string Reason);
 
 /// <param name="Node">Null: no node may or can announce it.</param>
-/// <param name="Among">The only nodes that may announce it, sorted by name; null: all.</param>
+/// <param name="Candidates">The only nodes that may announce it, sorted by name; null: all.</param>
 public sealed record AssignedAddress(IpAddress Address,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] NodeName? Node = null,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull), JsonPropertyName("among")] ImmutableArray<NodeName>? Among = null,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull), JsonPropertyName("among")] ImmutableArray<NodeName>? Candidates = null,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] AddressBinding? Binding = null);
 
 /// <summary>How the announcing node configures an address.</summary>

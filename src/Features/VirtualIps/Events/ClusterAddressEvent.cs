@@ -27,17 +27,17 @@ public abstract record ClusterAddressEvent : IEvent
 
     /// <summary>An address was allocated, or the ports with which its owner shares it were updated.</summary>
     /// <param name="Sharing">Null: the owner does not share the address.</param>
-    public sealed record VirtualIpAllocated(IpAddress Address, string Pool, [property: JsonPropertyName("holder")] AddressOwner Holder, DateTimeOffset At,
+    public sealed record VirtualIpAllocated(IpAddress Address, string Pool, [property: JsonPropertyName("holder")] AddressOwner Owner, DateTimeOffset At,
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] AddressSharing? Sharing = null) : ClusterAddressEvent
     {
-        public override string Describe() => $"{Address} of address pool {Pool} was assigned to {Holder}{(Sharing is null ? "" : $", {Sharing}")}";
+        public override string Describe() => $"{Address} of address pool {Pool} was assigned to {Owner}{(Sharing is null ? "" : $", {Sharing}")}";
     }
 
     /// <summary>The address is quarantined. Meanwhile it is allocated only on request, to its last owner, or if no other address is left.</summary>
     public sealed record VirtualIpReleased(
-        IpAddress Address, [property: JsonPropertyName("holder")] AddressOwner Holder, string Reason, DateTimeOffset At) : ClusterAddressEvent
+        IpAddress Address, [property: JsonPropertyName("holder")] AddressOwner Owner, string Reason, DateTimeOffset At) : ClusterAddressEvent
     {
-        public override string Describe() => $"{Address} was released by {Holder}: {Reason}";
+        public override string Describe() => $"{Address} was released by {Owner}: {Reason}";
     }
 
     /// <summary>These addresses have left quarantine, and are free for any owner.</summary>

@@ -22,19 +22,19 @@ public sealed record ClusterPoolEntry(string Pool, ImmutableArray<AddressRange> 
 
 /// <param name="Pool">The pool that the address was allocated from.</param>
 /// <param name="State"><c>used</c>, or <c>resting</c> for a quarantined address.</param>
-/// <param name="Holder">The current or last owner.</param>
+/// <param name="Owner">The current or last owner.</param>
 /// <param name="Since">When it was allocated or released.</param>
-/// <param name="Place">Null: it has no owner, or its assignment has not been decided or received yet.</param>
+/// <param name="Assignment">Null: it has no owner, or its assignment has not been decided or received yet.</param>
 public sealed record ClusterAddressEntry(
-    IpAddress Address, string Pool, string State, [property: JsonPropertyName("holder")] AddressOwner Holder, DateTimeOffset Since,
-    [property: JsonPropertyName("place")] AssignmentEntry? Place = null);
+    IpAddress Address, string Pool, string State, [property: JsonPropertyName("holder")] AddressOwner Owner, DateTimeOffset Since,
+    [property: JsonPropertyName("place")] AssignmentEntry? Assignment = null);
 
 /// <summary>The node that announces an address.</summary>
 /// <param name="Node">Null: none does.</param>
 /// <param name="Reason">Why this one does, or why none does.</param>
-/// <param name="Among">The only nodes that may announce it, as <c>externalTrafficPolicy: Local</c> requires; null: all eligible nodes.</param>
+/// <param name="Candidates">The only nodes that may announce it, as <c>externalTrafficPolicy: Local</c> requires; null: all eligible nodes.</param>
 public sealed record AssignmentEntry(
-    NodeName? Node, string Reason, DateTimeOffset Since, [property: JsonPropertyName("among")] ImmutableArray<NodeName>? Among);
+    NodeName? Node, string Reason, DateTimeOffset Since, [property: JsonPropertyName("among")] ImmutableArray<NodeName>? Candidates);
 
 /// <param name="State">ready: it can announce addresses; failed: it can't now; barred: it may not.</param>
 /// <param name="Addresses">How many addresses it announces.</param>

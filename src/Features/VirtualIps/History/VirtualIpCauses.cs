@@ -17,19 +17,19 @@ internal sealed class VirtualIpCauses(NodeHistory history)
         if (await PastStreams.ReadAsync(history.Journal, VirtualIpStreams.Addresses, moment.Ordering, cancellationToken) is not { State: var state })
             return [];
         var found = ImmutableArray.CreateBuilder<AddressFinding>();
-        if (state.Held.TryGetValue(address, out var allocations))
+        if (state.Allocations.TryGetValue(address, out var allocations))
         {
             var assignments = await PastStreams.ReadAsync(history.Journal, VirtualIpStreams.AddressAssignments, moment.Ordering, cancellationToken);
-            var announcer = assignments?.State.Places.GetValueOrDefault(address) is not { } assignment ? "; its announcing node is not known"
+            var announcer = assignments?.State.ByAddress.GetValueOrDefault(address) is not { } assignment ? "; its announcing node is not known"
                 : assignment.Node is { } node ? $", and node {node} announces it: {assignment.Reason}" : $", and no node announces it: {assignment.Reason}";
             foreach (var allocation in allocations)
-                found.Add(new AddressFinding($"{address} belongs to {allocation.Holder}{announcer}",
-                    await ChainAsync(address, allocation.Pool, allocation.Holder, moment, cancellationToken)));
+                found.Add(new AddressFinding($"{address} belongs to {allocation.Owner}{announcer}",
+                    await ChainAsync(address, allocation.Pool, allocation.Owner, moment, cancellationToken)));
         }
         else if (state.Quarantined.TryGetValue(address, out var quarantine))
         {
-            found.Add(new AddressFinding($"{address} of address pool {quarantine.Pool} is quarantined: {quarantine.Holder} had it last",
-                await ChainAsync(address, quarantine.Pool, quarantine.Holder, moment, cancellationToken)));
+            found.Add(new AddressFinding($"{address} of address pool {quarantine.Pool} is quarantined: {quarantine.Owner} had it last",
+                await ChainAsync(address, quarantine.Pool, quarantine.Owner, moment, cancellationToken)));
         }
         else if (state.Pools.FirstOrDefault(p => p.Value.Any(r => r.Contains(address))).Key is { } pool)
         {
@@ -53,8 +53,8 @@ internal sealed class VirtualIpCauses(NodeHistory history)
         }, cancellationToken);
         var allocated = owner is null ? null : await FindLastAsync(ClusterAddresses.PersistenceKind, moment.Ordering, e => e switch
         {
-            ClusterAddressEvent.VirtualIpAllocated x when x.Address == address && x.Holder.Uid == owner.Uid => x.Describe(),
-            ClusterAddressEvent.VirtualIpReleased x when x.Address == address && x.Holder.Uid == owner.Uid => x.Describe(),
+            ClusterAddressEvent.VirtualIpAllocated x when x.Address == address && x.Owner.Uid == owner.Uid => x.Describe(),
+            ClusterAddressEvent.VirtualIpReleased x when x.Address == address && x.Owner.Uid == owner.Uid => x.Describe(),
             _ => null,
         }, cancellationToken);
         var poolSet = await FindLastAsync(ClusterAddresses.PersistenceKind, allocated?.Ordering ?? moment.Ordering,

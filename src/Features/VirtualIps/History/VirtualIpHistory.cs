@@ -45,7 +45,7 @@ internal sealed class VirtualIpHistory : ITraceStep, IAddressSource, IStateLoade
 
     public bool IsAffectedBy(IEvent e, PastNode before, PastNode after, Exchange last, PacketQuery query) => e is ClusterEventObserved
         && query.Target.Address is { } target
-        && before.Assignments?.Places.GetValueOrDefault(target) != after.Assignments?.Places.GetValueOrDefault(target);
+        && before.Assignments?.ByAddress.GetValueOrDefault(target) != after.Assignments?.ByAddress.GetValueOrDefault(target);
 }
 
 public static class VirtualIpProperties

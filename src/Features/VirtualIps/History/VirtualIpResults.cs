@@ -17,25 +17,25 @@ public static class VirtualIpResults
                 .Select(p => new ClusterPoolEntry(p.Key, p.Value, p.Count.Used, p.Count.Quarantined, p.Count.Free)),
         ],
         [
-            .. addresses.Held.SelectMany(h => h.Value.Select(u =>
-                    new ClusterAddressEntry(h.Key, u.Pool, "used", u.Holder, u.Since, ToEntry(assignments?.Places.GetValueOrDefault(h.Key)))))
-                .Concat(addresses.Quarantined.Select(r => new ClusterAddressEntry(r.Key, r.Value.Pool, "resting", r.Value.Holder, r.Value.Since, null)))
+            .. addresses.Allocations.SelectMany(h => h.Value.Select(u =>
+                    new ClusterAddressEntry(h.Key, u.Pool, "used", u.Owner, u.Since, ToEntry(assignments?.ByAddress.GetValueOrDefault(h.Key)))))
+                .Concat(addresses.Quarantined.Select(r => new ClusterAddressEntry(r.Key, r.Value.Pool, "resting", r.Value.Owner, r.Value.Since, null)))
                 .OrderBy(e => e.Address),
         ],
         assignments is null ? null : Nodes(assignments), at.AsOf);
 
     private static AssignmentEntry? ToEntry(AddressAssignments.Assignment? assignment) =>
-        assignment is null ? null : new AssignmentEntry(assignment.Node, assignment.Reason, assignment.Since, assignment.Among);
+        assignment is null ? null : new AssignmentEntry(assignment.Node, assignment.Reason, assignment.Since, assignment.Candidates);
 
     private static ImmutableArray<AddressNodeEntry> Nodes(AddressAssignments.State assignments)
     {
-        var counts = assignments.Places.Values.Select(p => p.Node).OfType<NodeName>().CountBy(n => n).ToDictionary();
+        var counts = assignments.ByAddress.Values.Select(p => p.Node).OfType<NodeName>().CountBy(n => n).ToDictionary();
         return
         [
             .. assignments.Nodes.Select(n => assignments.Failed.TryGetValue(n, out var failure)
                     ? new AddressNodeEntry(n, "failed", 0, failure.Reason, failure.Since)
                     : new AddressNodeEntry(n, "ready", counts.GetValueOrDefault(n), null, null))
-                .Concat(assignments.Barred.Select(b => new AddressNodeEntry(b.Key, "barred", 0, b.Value, null)))
+                .Concat(assignments.Ineligible.Select(b => new AddressNodeEntry(b.Key, "barred", 0, b.Value, null)))
                 .OrderBy(n => n.Node),
         ];
     }

@@ -12,7 +12,7 @@ public sealed record VirtualIpTarget(IpAddress Address, AddressAssignments.Assig
     public static VirtualIpTarget? Find(ImmutableArray<PastNode> nodes, PacketQuery query) =>
         query is { Source.Address: { } source, Target.Address: { } target } && PacketLocator.IsExternal(nodes, source)
         // Uses the node with the most recent state.
-        && nodes.Where(n => n.Assignments is not null).MaxBy(n => n.State.Hlc)?.Assignments!.Places.GetValueOrDefault(target) is { } assignment
+        && nodes.Where(n => n.Assignments is not null).MaxBy(n => n.State.Hlc)?.Assignments!.ByAddress.GetValueOrDefault(target) is { } assignment
             ? new VirtualIpTarget(target, assignment, nodes.FirstOrDefault(n => n.Name == assignment.Node)) : null;
 
     /// <summary>Why the packet can't be traced to an endpoint.</summary>

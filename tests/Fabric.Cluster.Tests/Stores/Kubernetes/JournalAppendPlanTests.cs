@@ -114,7 +114,7 @@ public sealed class JournalAppendPlanTests
     public void A_payload_is_text_unless_it_is_large_and_larger_as_text_than_in_base64(string payload, int times, bool isText)
     {
         var bytes = Encoding.UTF8.GetBytes(string.Concat(Enumerable.Repeat(payload, times)));
-        var (text, base64) = JournalRecords.Text(bytes);
+        var (text, base64) = JournalRecords.EncodePayload(bytes);
         Assert.Equal(isText, text is not null);
         Assert.Equal(bytes, JournalRecords.DecodePayload(text, base64));
     }
@@ -123,7 +123,7 @@ public sealed class JournalAppendPlanTests
     public void Binary_payloads_survive_a_round_trip()
     {
         byte[] bytes = [0xff, 0x00, 0xc3];
-        var (text, base64) = JournalRecords.Text(bytes);
+        var (text, base64) = JournalRecords.EncodePayload(bytes);
         Assert.Null(text);
         Assert.Equal(bytes, JournalRecords.DecodePayload(text, base64));
     }

@@ -176,7 +176,7 @@ internal sealed class PastCheck
         if (!_answers.TryGetValue(ordering, out var known))
         {
             var past = await HistoricalResults.CreateAsync(_history, new EventBound(ordering, null), CancellationToken.None);
-            _answers[ordering] = known = (await past.FlowsAsync(CancellationToken.None), await past.PortsAsync(CancellationToken.None));
+            _answers[ordering] = known = (await past.GetFlowsAsync(CancellationToken.None), await past.GetPortsAsync(CancellationToken.None));
         }
         return known;
     }

@@ -19,7 +19,7 @@ internal sealed class ArchivedNodeRig : TimeProvider, IAsyncDisposable
 {
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("fab-t");
     private readonly Queue<string> _pods = [];
-    private NodeExport? _export;
+    private NodeExporter? _export;
     private int _count, _installations, _evidenceNr;
 
     private ArchivedNodeRig(IObjectStore store, Retention limits)
@@ -121,7 +121,7 @@ internal sealed class ArchivedNodeRig : TimeProvider, IAsyncDisposable
         var receiver = new SegmentReceiver(Store, Catalog, Index, Retention, this);
         try
         {
-            _export ??= new NodeExport(Node.Name, Node.Path, await receiver.ReadPositionAsync(Node.Name, default)) { MaxSegmentBytes = MaxSegmentBytes };
+            _export ??= new NodeExporter(Node.Name, Node.Path, await receiver.ReadPositionAsync(Node.Name, default)) { MaxSegmentBytes = MaxSegmentBytes };
             while (await _export.ReadNextAsync(new NodeIdentity($"uid-{_installations}", [Node.Vtep], [Node.PodCidr]), Clock.Now, default) is { } segment)
             {
                 LargestUpload = Math.Max(LargestUpload, segment.Bytes.Length);

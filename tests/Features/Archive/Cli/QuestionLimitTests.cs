@@ -12,7 +12,7 @@ namespace Fabric.Cli.Tests;
 [Trait("Feature", "archive")]
 public sealed class QuestionLimitTests
 {
-    private static readonly QueryLimits s_limits = new(TimeSpan.FromDays(7), PerMinute: 5, Parallel: 8);
+    private static readonly QueryLimits s_limits = new(TimeSpan.FromDays(7), MaxPerMinute: 5, MaxConcurrent: 8);
 
     [Fact]
     public async Task One_user_or_namespace_leaves_room_for_others()

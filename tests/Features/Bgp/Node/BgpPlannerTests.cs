@@ -136,7 +136,7 @@ public sealed class BgpPlannerTests
         _world.Pools = initial with
         {
             Pools = initial.Pools.Add(pool, [AddressRange.Parse(range)]),
-            Held = initial.Held.Add(address,
+            Allocations = initial.Allocations.Add(address,
                 [new ClusterAddresses.VirtualIpAllocation("old", new AddressOwner("Service", "shop", "s1", "uid"), default, null)]),
         };
 

@@ -23,7 +23,7 @@ public sealed class VSwitchSettingsReaderTests : IDisposable
         await api.Api.CreateAsync(ConfigMapObject.Resource, new ConfigMapObject(new ObjectMeta("k-vswitch", "kube-system"), data), default);
 
         var read = Assert.Single((await Reader(api).ReadAsync(default))!.Value);
-        Assert.Equal(("ConfigMap kube-system/k-vswitch", false), (read.Source, read.IsOfOneNode));
+        Assert.Equal(("ConfigMap kube-system/k-vswitch", false), (read.Source, read.IsPerNode));
         Assert.Equal(data, read.Values);
         Assert.Empty(_said);
 

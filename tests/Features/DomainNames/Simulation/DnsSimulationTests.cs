@@ -172,8 +172,8 @@ public sealed class DnsSimulationTests
             {
                 IsSoonAfterCrash = !_bridge.IsConnected,
             });
-            var answer = DnsWire.Answer(query, [.. targets.Select(target => DnsWire.Address(null, target.ToNet(), (uint)ttl))]);
-            _bridge.Forward(port, DnsFrames.Udp(resolver.ToNet(), answer), resolver == s_trusted);
+            var answer = DnsWire.Answer(query, [.. targets.Select(target => DnsWire.Address(null, target.ToIPAddress(), (uint)ttl))]);
+            _bridge.Forward(port, DnsFrames.Udp(resolver.ToIPAddress(), answer), resolver == s_trusted);
         }
 
         private void Delivered(uint port, ReadOnlyMemory<byte> frame, bool isReleased)

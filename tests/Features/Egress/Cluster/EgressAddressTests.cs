@@ -90,10 +90,10 @@ public sealed class EgressAddressTests
         world.NodeObjects!.SetLabels(world.Nodes[0].Name, NodeObservation.ExcludeLabel);
         api.Pool("lan", "192.0.2.100-192.0.2.101");
         api.Service("web");
-        await world.Until(async () => (await world.PlacesAsync()).Places.Count == 1);
+        await world.Until(async () => (await world.PlacesAsync()).ByAddress.Count == 1);
         api.Egress("billing", "namespaceSelector: {}, addresses: [192.0.2.101]");
         await world.Until(async () => await world.PlaceOfAsync("192.0.2.101") is not null);
-        var place = (await world.PlacesAsync()).Places[IpAddress.Parse("192.0.2.100")];
+        var place = (await world.PlacesAsync()).ByAddress[IpAddress.Parse("192.0.2.100")];
         Assert.Null(place.Node);
         Assert.Contains($"{NodeObservation.ExcludeLabel}, and --ignore-exclude-lb is off", place.Reason, StringComparison.Ordinal);
     }, nodes: new NodeObjects());

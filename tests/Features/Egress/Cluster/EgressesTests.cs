@@ -39,9 +39,9 @@ public sealed class EgressesTests
     [Fact]
     public void A_number_whose_key_is_a_networks_VNI_is_not_given()
     {
-        Assert.StartsWith("EgressAddress a has number 2", Set("a", taken: [new EgressNumber(1).Key]), StringComparison.Ordinal);
+        Assert.StartsWith("EgressAddress a has number 2", Set("a", taken: [new EgressNumber(1).TunnelKey]), StringComparison.Ordinal);
         Assert.Equal("vni-in-use: a network has VNI 16760834, which is reserved for egress IPs: give that network one below 16760832",
-            Set("a", taken: [new EgressNumber(2).Key]));
+            Set("a", taken: [new EgressNumber(2).TunnelKey]));
         Assert.StartsWith("vni-in-use: a network has VNI 16760832", Set("b", taken: [EgressLayout.ReplyKey]), StringComparison.Ordinal);
     }
 
@@ -80,7 +80,7 @@ public sealed class EgressesTests
         {
             0 => new Command.Remove(name, "it was deleted"),
             1 => new Command.EndQuarantine(_state.Quarantined),
-            _ => new Command.Set(name, name, $"pods n={draw.Next(3)}", draw.Next(5) == 0 ? [new EgressNumber((ushort)(1 + draw.Next(14))).Key] : []),
+            _ => new Command.Set(name, name, $"pods n={draw.Next(3)}", draw.Next(5) == 0 ? [new EgressNumber((ushort)(1 + draw.Next(14))).TunnelKey] : []),
         };
     }
 

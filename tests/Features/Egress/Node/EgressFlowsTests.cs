@@ -72,7 +72,7 @@ public sealed class EgressFlowsTests
             foreach (var (name, host) in new[] { ("a", 11), ("b", 12), ("c", 13), ("d", 14), ("e", 15) })
                 state = state.WithPod(name, host, [IpAddress.Parse(string.Create(CultureInfo.InvariantCulture, $"10.244.1.{host}"))]);
             ImmutableArray<EgressPath> ways = [Way(7, "192.0.2.7", peer), Way(8, "192.0.2.8", node), Way(9, "192.0.2.9", null)];
-            return state.With(state.Egress.Apply(change with { Ways = ways })) with
+            return state.With(state.Egress.Apply(change with { Paths = ways })) with
             {
                 Agent = new NodeEvent.AgentStarted(node, "uid", 1, "0.1.0", "boot", true),
                 Tunnels = state.Tunnels.Add(peer, new TunnelEvent.TunnelOpened(peer, "uid", PipelineExample.Peer.Vteps, PipelineExample.Peer.PodCidrs)),
@@ -166,9 +166,10 @@ public sealed class EgressFlowsTests
         return draw.Next(6) switch
         {
             0 => state.With(state.Egress.Apply(Change([(name, draw.Next(3) == 0 ? null : number)]))),
-            1 => state.With(state.Egress.Apply(Change([]) with { FreedPods = [$"default/{name}"] })),
-            2 => state.With(state.Egress.Apply(Change([]) with { RemovedWays = [new EgressNumber((ushort)number)] })),
-            3 => state.With(state.Egress.Apply(Change([]) with { Ways = [Way(number, "192.0.2.7", draw.Next(3) == 0 ? null : new NodeName($"node-{draw.Next(1, 4)}"))] })),
+            1 => state.With(state.Egress.Apply(Change([]) with { RemovedPods = [$"default/{name}"] })),
+            2 => state.With(state.Egress.Apply(Change([]) with { RemovedPaths = [new EgressNumber((ushort)number)] })),
+            3 => state.With(
+                state.Egress.Apply(Change([]) with { Paths = [Way(number, "192.0.2.7", draw.Next(3) == 0 ? null : new NodeName($"node-{draw.Next(1, 4)}"))] })),
             4 => state.WithoutPod(name),
             _ => draw.Next(2) == 0 ? state with { Tunnels = State.Tunnels.Clear() } : state with { Tunnels = State.Tunnels },
         };

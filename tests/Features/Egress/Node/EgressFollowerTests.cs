@@ -115,7 +115,7 @@ public sealed class EgressFollowerTests
         await node.RestartAsync();
         await node.SettleAsync();
         Assert.Equal("web:billing", node.Pods);
-        Assert.Single(node.Written, e => !e.Ways.IsEmpty);
+        Assert.Single(node.Written, e => !e.Paths.IsEmpty);
     });
 
     [Fact]
@@ -143,7 +143,7 @@ public sealed class EgressFollowerTests
         node.Changes.Raise();
         await node.SettleAsync();
         Assert.Empty(node.Fold.State.Egress.Services);
-        Assert.Equal("Services have other addresses", node.Written[^1].Because);
+        Assert.Equal("Services have other addresses", node.Written[^1].Reason);
     });
 
     [Fact]

@@ -63,7 +63,7 @@ internal sealed class EgressNode(SimulatedTime time) : IEntityHost, IEgressSourc
 
     /// <summary>Each pod with the object by which it leaves the cluster, or a dash.</summary>
     public string Pods => string.Join(' ', Fold.State.Egress.Pods.Values.Select(
-        p => $"{p.Pod.Name}:{(p.Number is { } number ? Fold.State.Egress.Ways[number].Name : "-")}"));
+        p => $"{p.Pod.Name}:{(p.Number is { } number ? Fold.State.Egress.Paths[number].Name : "-")}"));
 
     public static void Run(Func<EgressNode, Task> test) => SimulatedLoop.Run(async time =>
     {

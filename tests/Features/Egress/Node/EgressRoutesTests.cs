@@ -20,7 +20,7 @@ public sealed class EgressRoutesTests
         bench.Machine.Ip("route", "add", "default", "via", firstRouter, "metric", "100");
         bench.Machine.Ip("route", "add", "default", "via", secondRouter, "metric", "200", "table", table);
         await bench.NewAddresses().ConfigureAsync([new(IpAddress.Parse(address)), new(IpAddress.Parse(usual))], TimeSpan.FromHours(1), default);
-        NodeEgress[] egress = [new(1, IpAddress.Parse(address).ToNet()), new(2, IpAddress.Parse(usual).ToNet())];
+        NodeEgress[] egress = [new(1, IpAddress.Parse(address).ToIPAddress()), new(2, IpAddress.Parse(usual).ToIPAddress())];
         using var host = bench.Run(RouteNetlink.Open);
 
         Assert.Single(EgressRoutes.Reconcile(host, egress));

@@ -42,7 +42,7 @@ public sealed class EgressSimulationTests
             foreach (var pod in world.Pods)
             {
                 var egress = pod.Machine.Agent.Core!.Fold.State.Egress;
-                var exits = egress.FindPod(pod.Runtime.PodOf(pod.Attachment).Object!)?.Number is { } number ? egress.Ways[number].Exits : [];
+                var exits = egress.FindPod(pod.Runtime.PodOf(pod.Attachment).Object!)?.Number is { } number ? egress.Paths[number].EgressIps : [];
                 if (!exits.SequenceEqual(pod.App == _app ? [new EgressIpAssignment(s_address, new NodeName(owners[0]))] : []))
                     return $"{pod.App} pod {pod.Name} leaves by '{string.Join(", ", exits)}', and the object selects '{_app}'";
             }

@@ -52,7 +52,7 @@ internal sealed class KernelWireGuardBench : WireGuardBench, IAsyncDisposable
 
     public override Task AcceptAtPeerAsync(PeerSession session)
     {
-        var (device, own) = ($"wg{session.Device}", new IPEndPoint(_vtep.ToNet(), Port + session.Device));
+        var (device, own) = ($"wg{session.Device}", new IPEndPoint(_vtep.ToIPAddress(), Port + session.Device));
         _peer.Run("sh", "-ec", $"""
             ip link add {device} type wireguard
             echo {_peerSecret} | wg set {device} private-key /dev/stdin listen-port {session.EndpointPort} \
@@ -70,7 +70,7 @@ internal sealed class KernelWireGuardBench : WireGuardBench, IAsyncDisposable
         var before = PlaintextAtPeer();
         try
         {
-            await _ownSocket.SendToAsync(new byte[100], new IPEndPoint(PeerVtep.ToNet(), TunnelPort));
+            await _ownSocket.SendToAsync(new byte[100], new IPEndPoint(PeerVtep.ToIPAddress(), TunnelPort));
         }
         catch (SocketException)
         {
@@ -83,7 +83,7 @@ internal sealed class KernelWireGuardBench : WireGuardBench, IAsyncDisposable
     public override async Task<Delivery> ReceivePlaintextAsync()
     {
         var before = (await Subject.ReadAsync(default)).PlaintextDrops.Received;
-        await _peerSocket.SendToAsync(new byte[100], new IPEndPoint(_vtep.ToNet(), TunnelPort));
+        await _peerSocket.SendToAsync(new byte[100], new IPEndPoint(_vtep.ToIPAddress(), TunnelPort));
         await LabWait.UntilAsync(async () => _ownSocket.Available > 0 || (await Subject.ReadAsync(default)).PlaintextDrops.Received > before,
             "the packet arrives or is counted", Timeout);
         return _ownSocket.Available > 0 && await _ownSocket.ReceiveAsync(new byte[100]) > 0 ? Delivery.Plaintext : Delivery.RefusedPlaintext;
@@ -108,7 +108,7 @@ internal sealed class KernelWireGuardBench : WireGuardBench, IAsyncDisposable
             ip {family} route replace {_vtep} dev wg{session.Device} table 7
             ip {family} rule list table 7 | grep -q . || ip {family} rule add ipproto udp dport {TunnelPort} table 7
             """);
-        await _peerSocket.SendToAsync(payload, new IPEndPoint(_vtep.ToNet(), TunnelPort));
+        await _peerSocket.SendToAsync(payload, new IPEndPoint(_vtep.ToIPAddress(), TunnelPort));
     }
 
     /// <summary>The peer sends a tunnel packet through WireGuard while the overlay's port is closed.</summary>
@@ -143,7 +143,7 @@ internal sealed class KernelWireGuardBench : WireGuardBench, IAsyncDisposable
     private static Socket Bound(IpAddress address)
     {
         var socket = new Socket(address.NetFamily, SocketType.Dgram, ProtocolType.Udp);
-        socket.Bind(new IPEndPoint(address.ToNet(), TunnelPort));
+        socket.Bind(new IPEndPoint(address.ToIPAddress(), TunnelPort));
         return socket;
     }
 

@@ -24,7 +24,7 @@ public sealed class KernelChecksTests : IDisposable
             File.WriteAllText(Path.Combine(_host.CreateSubdirectory("lib/modules/7.2").FullName, "modules.dep"), modules);
         var options = SampleOptions.Parameters("a").Options.WithFeatures(("encryption", "wireguard"));
 
-        var result = KernelChecks.Modules(options, new HostFileSystem(_host.FullName), "7.2", families.Split(' ').Contains);
+        var result = KernelChecks.CheckModules(options, new HostFileSystem(_host.FullName), "7.2", families.Split(' ').Contains);
 
         Assert.Equal($"Linux 7.2 {message}", result.Message);
     }

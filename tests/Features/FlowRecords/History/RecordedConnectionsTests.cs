@@ -37,7 +37,7 @@ public sealed class RecordedConnectionsTests : IDisposable
         Assert.All(answer.Connections, c => Assert.Equal((Db.Address, 5432), (c.Target, c.Port)));
         Assert.Equal((Noon, Noon, 2), (answer.Since, answer.Pods.Single().First, answer.Pods.Single().Labels.Count));
         Assert.Equal([Web.Address], Read(isWanted: pod => pod.Name == "web-1").Connections.Select(c => c.Source));
-        Assert.Equal(1, Read(limit: 1).LeftOut);
+        Assert.Equal(1, Read(limit: 1).Omitted);
         Assert.Empty(Read(at: Noon.AddHours(25)).Connections);
     }
 

@@ -49,7 +49,7 @@ public sealed class TrafficFileTests : IDisposable
         Write([.. Enumerable.Range(1, 5).Select(n => Record(Direct with { Port = (ushort)n }, n)), Record(Direct with { Ingress = Denial })]);
         var answer = TrafficReader.Read(File, A, new TrafficQuery(Noon, null, TrafficFilter.All) { Limit = 3, IncludeDenials = true }, default);
         Assert.Equal([5432, 5, 4], answer.Records.Select(r => (int)r.Flow.Port));
-        Assert.Equal((3, new DeniedMinute(Noon, 1)), (answer.LeftOut, answer.Denials.Single()));
+        Assert.Equal((3, new DeniedMinute(Noon, 1)), (answer.Omitted, answer.Denials.Single()));
     }
 
     [Fact]

@@ -18,7 +18,7 @@ public sealed class FlowNameTests
     public async Task A_connection_is_named_after_the_pod_that_had_the_address_at_its_own_time()
     {
         var (time, successor) = (new FakeTimeProvider(Noon), Db with { Pod = "cache-0" });
-        PodName[] pods = [new(null, Db)];
+        PodAddressOwner[] pods = [new(null, Db)];
         var namer = new FlowNamer(new RemotePodNames(
             (_, _, _) => Task.FromResult(JsonSerializer.SerializeToUtf8Bytes(new PodNamesResult([.. pods]), PodNamesJson.Default.PodNamesResult)), time));
         Assert.Equal(["db-0"], await NamesAsync((0, 0)));

@@ -47,7 +47,7 @@ public sealed class BlockPoolTests
     {
         world.PutPool("web", Subnets(1, 3));
         Sandbox[] pods = [world.Start("a", 0, "web"), world.Start("b", 1, "web"), world.Schedule("c", 2, "web")];
-        world.MustRefuse(pods[2], 100, "2 of 2 blocks at nodes node-00, node-01; append a subnet");
+        world.MustRefuse(pods[2], 100, "2 of 2 blocks are assigned to nodes node-00, node-01; append a subnet");
         world.AwaitStatus(Pools, "web", "Full");
 
         world.PutPool("web", $"{Subnets(1, 3)}, {Subnets(2, 4)}");
@@ -66,7 +66,7 @@ public sealed class BlockPoolTests
         var next = world.Schedule("b", 1, "web");
 
         world.Pass(50);
-        world.MustRefuse(next, 100, "1 of 1 blocks at node node-00");
+        world.MustRefuse(next, 100, "1 of 1 blocks are assigned to node node-00");
         world.Pass(20);
 
         world.AwaitReachable(world.Add(next), world.Start("plain", 0, "other"));

@@ -224,7 +224,7 @@ public sealed partial class PolicyAgentTests(PolicyLab lab) : IClassFixture<Poli
     {
         using var peer = await lab.AttachAsync(lab.Second, "peer-d", "web");
         lab.PutPolicy("");
-        await LabWait.UntilAsync(async () => (await lab.First.StateAsync()).Policies.AnyExist, "a policy is known", Long);
+        await LabWait.UntilAsync(async () => (await lab.First.StateAsync()).Policies.ClusterHasPolicies, "a policy is known", Long);
         lab.Way.SetDown(true);
         try
         {
@@ -251,7 +251,7 @@ public sealed partial class PolicyAgentTests(PolicyLab lab) : IClassFixture<Poli
         try
         {
             using var client = await lab.AttachAsync(lab.First, "client-e", "web");
-            await LabWait.UntilAsync(async () => (await lab.First.StateAsync()).Policies.AreRead, "the policies are known", Long);
+            await LabWait.UntilAsync(async () => (await lab.First.StateAsync()).Policies.HasSynced, "the policies are known", Long);
             for (var number = 0; number < 5; number++)
             {
                 using var db = await lab.AttachAsync(lab.First, string.Create(CultureInfo.InvariantCulture, $"db-e{number}"), "db");

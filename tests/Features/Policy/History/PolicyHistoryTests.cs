@@ -60,7 +60,7 @@ public sealed class PolicyHistoryTests : IAsyncLifetime
 
         Assert.Equal("Pod default/web changed: 1 peer", answer.Cause!.Links[0].Text);
         Assert.Equal(labelled.SequenceNr, answer.Cause.Links[0].SequenceNr);
-        Assert.Equal("NetworkPolicy default/db, ingress[0] allows tcp/5432, but only pods app=web in namespace default", answer.Policy!.Closest[0]);
+        Assert.Equal("NetworkPolicy default/db, ingress[0] allows tcp/5432, but only pods app=web in namespace default", answer.Policy!.NearMisses[0]);
         Assert.Contains("add a separate rule for only tcp/5432 from", answer.Policy!.Remedy, StringComparison.Ordinal);
     }
 
@@ -92,7 +92,7 @@ public sealed class PolicyHistoryTests : IAsyncLifetime
         await using var history = await NodeHistory.OpenAsync(_node.Path, s_none);
         var since = new EventBound(null, _open);
 
-        var story = await Verdicts.BuildHistoryAsync([history], Question("default/cache", "default/db", 5432), since, s_none);
+        var story = await VerdictReplay.BuildHistoryAsync([history], Question("default/cache", "default/db", 5432), since, s_none);
         var answer = await WhyReport.BuildAsync(story, since, new Dictionary<VerdictFlip, bool>(), s_none);
 
         var flip = Assert.Single(answer.Flips);

@@ -33,11 +33,11 @@ internal static class SamplePolicies
             Rule(4, Lockdown, "ingress[1]", PolicyTier.Admin, 1001, PolicyAction.Deny, ["10.244.2.66/32"], null),
             Rule(5, Client, "egress[0]", PolicyTier.NetworkPolicy, 0, PolicyAction.Accept, [Metrics], null) with
             {
-                Direction = PolicyDirection.Egress, HasPortsOfPods = true,
+                Direction = PolicyDirection.Egress, HasNamedPorts = true,
             },
             Rule(6, Client, "egress[1]", PolicyTier.NetworkPolicy, 0, PolicyAction.Accept, [World], ["udp/53"]) with { Direction = PolicyDirection.Egress },
             Rule(7, Usual, "ingress[0]", PolicyTier.Baseline, 1, PolicyAction.Deny, [World], null),
-            Rule(8, Db, "ingress[2]", PolicyTier.NetworkPolicy, 0, PolicyAction.Accept, [Web], null) with { HasPortsOfPods = true },
+            Rule(8, Db, "ingress[2]", PolicyTier.NetworkPolicy, 0, PolicyAction.Accept, [Web], null) with { HasNamedPorts = true },
         ],
         [],
         [

@@ -89,9 +89,9 @@ internal sealed class PeerAgent(SimulatedTime time) : IPeerSource
 
     public bool HasSeat { get; set; } = true;
 
-    public bool IsCutOff { get; set; }
+    public bool IsDisconnected { get; set; }
 
-    public bool IsSuccessor { get; set; }
+    public bool IsNextLeader { get; set; }
 
     public bool IsMember => HasSeat;
 

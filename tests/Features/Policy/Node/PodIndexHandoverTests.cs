@@ -31,7 +31,7 @@ public sealed class PodIndexHandoverTests
             var successor = StartSuccessor(api, $"node-{round}", leader);
             await Task.Delay(Settles, time);
             // The lease is free for a moment.
-            (leader.IsSingleton, successor.IsSuccessor) = (false, false);
+            (leader.IsSingleton, successor.IsNextLeader) = (false, false);
             await Task.Delay(Settles, time);
             (successor.IsSingleton, leader.IsSilent, leader) = (true, true, successor);
         }
@@ -177,7 +177,7 @@ public sealed class PodIndexHandoverTests
     private static PeerAgent StartSuccessor(PeerAgents api, string name, PeerAgent leader)
     {
         var successor = api.Start(name, leader);
-        successor.IsSuccessor = true;
+        successor.IsNextLeader = true;
         return successor;
     }
 

@@ -13,7 +13,7 @@ public sealed class PolicyChangeSplitterTests
 
     [Fact]
     public void A_small_change_is_one_event() =>
-        Assert.Single(PolicyChangeSplitter.Split(new PoliciesChanged("x", [Rule(1)], [], [Set("s", 3)], [], [Pod(1)], []) { AreRead = true }));
+        Assert.Single(PolicyChangeSplitter.Split(new PoliciesChanged("x", [Rule(1)], [], [Set("s", 3)], [], [Pod(1)], []) { HasSynced = true }));
 
     [Fact]
     public void A_large_change_becomes_several_events_that_lead_to_the_same_state()
@@ -21,11 +21,11 @@ public sealed class PolicyChangeSplitterTests
         var before = PolicyState.Empty.Apply(1, new PoliciesChanged("x", [Rule(7)], [], [Set("old", 5)], [], [Pod(9)], []));
         var change = new PoliciesChanged("y", [.. Enumerable.Range(10, 300).Select(Rule)], [7], [Set("many", 5000), new PeerSetChanged("none", [], [])], ["old"],
             [.. Enumerable.Range(10, 300).Select(Pod)], ["default/pod-9"])
-        { AreRead = true };
+        { HasSynced = true };
         var parts = PolicyChangeSplitter.Split(change, 8000).ToList();
         Assert.True(parts.Count > 20);
         Assert.All(parts, p => Assert.InRange(JsonSerializer.Serialize(p, PolicyJson.Default.PoliciesChanged).Length, 1, 12_000));
-        Assert.Equal([.. Enumerable.Repeat<bool?>(null, parts.Count - 1), true], parts.Select(p => p.AreRead));
+        Assert.Equal([.. Enumerable.Repeat<bool?>(null, parts.Count - 1), true], parts.Select(p => p.HasSynced));
 
         var whole = before.Apply(2, change);
         var state = before;
@@ -40,7 +40,7 @@ public sealed class PolicyChangeSplitterTests
         Assert.Equal(whole.Pods, state.Pods);
         Assert.Equal(whole.Sets.Keys, state.Sets.Keys);
         Assert.All(whole.Sets, s => Assert.True(s.Value.SetEquals(state.Sets[s.Key])));
-        Assert.True(state.AreRead);
+        Assert.True(state.HasSynced);
     }
 
     private static PolicyRule Rule(int id) => new((uint)id, Db, $"ingress[{id}]", PolicyDirection.Ingress, PolicyTier.NetworkPolicy, 0, PolicyAction.Accept, null,

@@ -226,7 +226,7 @@ public sealed class PolicyDryRunTests : IAsyncLifetime
         Assert.Equal(2, answer.Cut.Length);
         Assert.Equal(["node-a", "node-b"], answer.Nodes.Select(n => n.Value));
         // No pod runs on node-d.
-        Assert.Equal(["node-c: it sleeps"], answer.Silent.Select(s => $"{s.Node}: {s.Error}"));
+        Assert.Equal(["node-c: it sleeps"], answer.FailedAgents.Select(s => $"{s.Node}: {s.Error}"));
     }
 
     [Fact]
@@ -256,7 +256,7 @@ public sealed class PolicyDryRunTests : IAsyncLifetime
     {
         ImmutableArray<string>? domains = names.Length == 0 ? null : [.. names.Split(' ')];
         _seen.Clear();
-        _seen.Add(Seen("10.244.1.11", port, isOpen) with { Target = IpAddress.Parse("192.0.2.1"), Domains = domains, Questions = domains });
+        _seen.Add(Seen("10.244.1.11", port, isOpen) with { Target = IpAddress.Parse("192.0.2.1"), Domains = domains, QueriedNames = domains });
 
         var answer = await TestAsync(["""
             { "apiVersion": "networking.k8s.io/v1", "kind": "NetworkPolicy",
@@ -313,7 +313,7 @@ public sealed class PolicyDryRunTests : IAsyncLifetime
             [Cidr.Parse("10.244.0.0/16")], [IpAddress.Parse("10.244.3.2")])
         {
             ServiceCidrs = [Cidr.Parse("10.96.0.0/12")],
-            Vteps = ImmutableDictionary<NodeName, ImmutableArray<IpAddress>>.Empty.Add(new NodeName("node-a"), [IpAddress.Parse(NodeAddress)]),
+            NodeAddresses = ImmutableDictionary<NodeName, ImmutableArray<IpAddress>>.Empty.Add(new NodeName("node-a"), [IpAddress.Parse(NodeAddress)]),
         };
         var trials = new PolicyDryRun(
             api, new NodeName("node-a"), () => Task.FromResult<WatchedPolicyObjects?>(followed), (_, _) => Task.FromResult(all), TimeProvider.System);

@@ -90,7 +90,7 @@ public sealed class PolicyFaultsTests
         node.IsSingleton = true;
         node.PutPod("db-0", "app: db");
         await node.SettleAsync();
-        Assert.True(node.State.AreRead);
+        Assert.True(node.State.HasSynced);
         Assert.Empty(node.Api.Lines);
         Assert.Empty(node.Follower.GetStatus().Conditions);
         node.Apply(Definitions);

@@ -27,7 +27,7 @@ public sealed class PolicyFollowerTests
         Assert.True(pod is { IsIngressIsolated: true, IsEgressIsolated: false, IsClosed: false });
         var rule = node.State.Rules[Assert.Single(pod.Rules).Rule];
         Assert.Equal("10.244.2.3/32", Assert.Single(node.State.Sets[Assert.Single(rule.Peers!.Value)]).ToString());
-        Assert.Equal("NetworkPolicy default/db changed", node.Changes[^1].Because);
+        Assert.Equal("NetworkPolicy default/db changed", node.Changes[^1].Reason);
     });
 
     [Fact]
@@ -41,17 +41,17 @@ public sealed class PolicyFollowerTests
 
         node.PutPod("web-1", "app: web", "10.244.2.4", "node-b");
         await node.UntilAsync(s => s.Sets.Values.Any(m => m.Count == 2));
-        Assert.Equal("Pod default/web-1 changed", node.Changes[^1].Because);
+        Assert.Equal("Pod default/web-1 changed", node.Changes[^1].Reason);
 
         node.PutPod("db-0", "app: former");
         await node.UntilAsync(s => s.IsEmpty);
-        Assert.Equal("Pod default/db-0 changed", node.Changes[^1].Because);
+        Assert.Equal("Pod default/db-0 changed", node.Changes[^1].Reason);
         node.PutPod("db-0", "app: db");
         await node.UntilAsync(s => s.Pods.Count == 1);
 
         await node.DeleteAsync(NetworkPolicyObject.Resource, "default", "db");
         await node.UntilAsync(s => s.IsEmpty);
-        Assert.Equal("NetworkPolicy default/db was deleted", node.Changes[^1].Because);
+        Assert.Equal("NetworkPolicy default/db was deleted", node.Changes[^1].Reason);
     });
 
     [Fact]
@@ -118,7 +118,7 @@ public sealed class PolicyFollowerTests
         Assert.Empty(node.State.Sets.Values.Single());
         node.PutNamespace("default", "\"team\": \"a\"");
         await node.UntilAsync(s => s.Sets.Values.Single().Count == 1);
-        Assert.Equal("Namespace default changed", node.Changes[^1].Because);
+        Assert.Equal("Namespace default changed", node.Changes[^1].Reason);
     });
 
     [Fact]
@@ -208,7 +208,7 @@ public sealed class PolicyFollowerTests
         Assert.Equal(state.Pods["default/db-0"], node.State.Pods["default/db-0"]);
         node.Api.Api.Before = null;
         await node.UntilAsync(s => s.IsEmpty);
-        Assert.Equal("the cluster's policies have been read", node.Changes[^1].Because);
+        Assert.Equal("the cluster's policies have been read", node.Changes[^1].Reason);
     });
 
     [Fact]
@@ -220,7 +220,7 @@ public sealed class PolicyFollowerTests
         await node.RunOlderReleaseAsync();
         Assert.True(node.State.IsEmpty);
         node.Attach(node.PodRef("db-0"), "10.244.1.5");
-        await node.UntilAsync(s => s.Pods.Count == 1 && s.AreRead);
+        await node.UntilAsync(s => s.Pods.Count == 1 && s.HasSynced);
         Assert.True(node.State.Pods["default/db-0"].IsIngressIsolated);
     });
 
@@ -314,9 +314,9 @@ public sealed class PolicyFollowerTests
 
         Assert.Equal("NetworkPolicy default/aside changed", BecauseOf("web-0"));
         Assert.Equal("NetworkPolicy default/db changed", BecauseOf("db-0"));
-        Assert.DoesNotContain(node.Changes.Skip(before), c => c.Because.Contains("more", StringComparison.Ordinal));
+        Assert.DoesNotContain(node.Changes.Skip(before), c => c.Reason.Contains("more", StringComparison.Ordinal));
 
-        string BecauseOf(string pod) => Assert.Single(node.Changes.Skip(before), c => c.Pods.Any(p => p.Name == pod)).Because;
+        string BecauseOf(string pod) => Assert.Single(node.Changes.Skip(before), c => c.Pods.Any(p => p.Name == pod)).Reason;
     });
 
     [Fact]
@@ -330,7 +330,7 @@ public sealed class PolicyFollowerTests
         node.Meet("node-b", "10.244.2.0/24", "172.30.0.2", "203.0.113.2");
         await node.UntilAsync(s => s.Sets.Values.Single().Count == 2);
         Assert.Equal("10.244.2.2/32 203.0.113.0/24", string.Join(' ', node.State.Sets.Values.Single()));
-        Assert.Equal("Node node-b changed", node.Changes[^1].Because);
+        Assert.Equal("Node node-b changed", node.Changes[^1].Reason);
     });
 
     [Theory]

@@ -36,7 +36,7 @@ public sealed class PolicyServicesTests
 
         PutApiServer(node, "172.18.0.2", "172.18.0.3");
         await node.UntilAsync(s => s.Sets[$"endpoints of {ApiServer}"].Count == 2);
-        Assert.Equal("EndpointSlice default/kubernetes changed", node.Changes[^1].Because);
+        Assert.Equal("EndpointSlice default/kubernetes changed", node.Changes[^1].Reason);
         await node.DeleteAsync(ServiceObject.Resource, "default", "db");
         await node.UntilAsync(s => s.Sets.Count == 4);
         await node.DeleteAsync(NetworkPolicyObject.Resource, "default", "isolated");

@@ -70,7 +70,7 @@ public sealed class SharedPeersTests
         await api.PutAsync("web-1", "web", "10.244.9.2");
         await member.UntilAsync(Web, "10.244.9.1/32", "10.244.9.2/32");
         // The new one had only to say what was different.
-        Assert.DoesNotContain(member.Lines.Skip(1), l => l.Whole);
+        Assert.DoesNotContain(member.Lines.Skip(1), l => l.IsFullSet);
     });
 
     [Fact]
@@ -101,11 +101,11 @@ public sealed class SharedPeersTests
         await api.PutAsync("web-0", "web", "10.244.9.1");
         await member.UntilAsync(Web, "10.244.9.1/32");
         var cutAt = time.Elapsed;
-        (holder.IsSilent, member.IsCutOff) = (true, true);
+        (holder.IsSilent, member.IsDisconnected) = (true, true);
         await api.PutAsync("web-1", "web", "10.244.9.2");
         await member.UntilAsync(Web, "10.244.9.1/32", "10.244.9.2/32");
         Assert.True(time.Elapsed - cutAt < SharedPeers.FirstResponseTimeout, $"took {time.Elapsed - cutAt}");
-        (holder.IsSilent, member.IsCutOff) = (false, false);
+        (holder.IsSilent, member.IsDisconnected) = (false, false);
         while (member.Peers.IsWatching)
             await Task.Delay(TimeSpan.FromSeconds(1), time);
         await api.PutAsync("web-2", "web", "10.244.9.3");
@@ -190,7 +190,7 @@ public sealed class SharedPeersTests
     {
         api.Nodes = 5000;
         var (leader, successor, member) = (api.Start("a", null), api.Start("b", null), api.Start("c", null));
-        (leader.IsSingleton, successor.IsSuccessor, successor.Asks, member.Asks) = (true, true, leader, leader);
+        (leader.IsSingleton, successor.IsNextLeader, successor.Asks, member.Asks) = (true, true, leader, leader);
         await api.PutAsync("web-0", "web", "10.244.9.1");
         await api.PutAsync("db-0", "db", "10.244.9.2");
         successor.Peers.Follow([Web]);
@@ -199,10 +199,10 @@ public sealed class SharedPeersTests
         await Task.Delay(TimeSpan.FromSeconds(5), time);
         api.Watchers.Clear();
 
-        (leader.IsSilent, member.IsCutOff) = (true, true);
+        (leader.IsSilent, member.IsDisconnected) = (true, true);
         member.Peers.Follow([Web, Db]);
         await Task.Delay(TimeSpan.FromSeconds(45), time);
-        (successor.IsSingleton, member.Asks, member.IsCutOff) = (true, successor, false);
+        (successor.IsSingleton, member.Asks, member.IsDisconnected) = (true, successor, false);
 
         await member.UntilAsync(Db, "10.244.9.2/32");
         Assert.Empty(api.Watchers);

@@ -24,7 +24,7 @@ public sealed class AuditModeTests
         Assert.True(_cluster.Policy(s_onlyWeb with { IsAudited = true }).Allows(Cron, Db, "tcp/80"));
         Assert.Equal((PolicyOutcome.Accepted, PolicyOutcome.NoRule), (WouldBe("10.244.0.5"), WouldBe("10.244.0.7")));
         Assert.False(_cluster.Policy(s_onlyWeb).Allows(Cron, Db, "tcp/80"));
-        Assert.Same(AuditedPolicies.None, _cluster.Policies.Audited());
+        Assert.Same(AuditedPolicies.None, _cluster.Policies.GetAuditedPolicies());
     }
 
     [Fact]
@@ -59,6 +59,7 @@ public sealed class AuditModeTests
         Assert.Equal((isAudited, isProblem), (audited, problem is not null));
     }
 
-    private PolicyOutcome WouldBe(string source) => new PolicyEvaluator(_cluster.State).Evaluate(_cluster.Policies.Audited().Pods[Db], PolicyDirection.Ingress,
+    private PolicyOutcome WouldBe(string source) =>
+        new PolicyEvaluator(_cluster.State).Evaluate(_cluster.Policies.GetAuditedPolicies().Pods[Db], PolicyDirection.Ingress,
         new ConnectionTuple(IpAddress.Parse(source), IpAddress.Parse("10.244.0.6"), PortRange.Tcp, 80)).Outcome;
 }

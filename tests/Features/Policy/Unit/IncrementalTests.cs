@@ -175,7 +175,7 @@ public sealed class IncrementalTests
     /// <summary>The state with rules' names in place of their ids.</summary>
     private static string Text(PolicyState state)
     {
-        var names = state.Rules.ToDictionary(r => r.Key, r => $"{r.Value}{r.Value.Network}{r.Value.HasPortsOfPods}");
+        var names = state.Rules.ToDictionary(r => r.Key, r => $"{r.Value}{r.Value.Network}{r.Value.HasNamedPorts}");
         Assert.Equal(names.Count, names.Values.Distinct().Count());
         var rules = state.Rules.Values.Select(r => $"{names[r.Id]}: {r.Direction} {r.Tier} {r.Order} {r.Action} "
             + $"{(r.Peers is { } peers ? string.Join(" | ", peers) : "all")} to {(r.Ports is { } ports ? string.Join(' ', ports) : "all")}");

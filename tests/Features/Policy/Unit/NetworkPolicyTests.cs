@@ -205,7 +205,7 @@ public sealed class NetworkPolicyTests
     {
         _cluster.Policy(NetworkPolicy("shop/p", """{"ingress": [{"ports": [{"port": 80}, {"port": "sql"}, {"port": "http"}]}]}""")).Settle();
         Assert.Equal(["ingress[0]", "ingress[0]"], _cluster.State.Rules.Values.Select(r => r.Part));
-        var named = Assert.Single(_cluster.State.Rules.Values, r => r.HasPortsOfPods);
+        var named = Assert.Single(_cluster.State.Rules.Values, r => r.HasNamedPorts);
         Assert.Contains(new AppliedRule(named.Id, new PortRange(PortRange.Tcp, 5432)), _cluster.State.Pods[Db].Rules);
         Assert.Contains(new AppliedRule(named.Id, new PortRange(PortRange.Tcp, 8080)), _cluster.State.Pods[Web].Rules);
     }

@@ -67,7 +67,7 @@ public sealed class NodePoliciesTests
         var second = _cluster.Policies.ChangeFrom(_cluster.State, "second");
         Assert.Equal(first.Rules.AsEnumerable(), second.Rules);
         Assert.Equal(first.Pods.AsEnumerable(), second.Pods);
-        Assert.Equal("second", second.Because);
+        Assert.Equal("second", second.Reason);
     }
 
     [Fact]

@@ -25,7 +25,7 @@ public sealed class PolicyStateTests
         Assert.Equal(change.Sets[0].Added.AsEnumerable(), read.Sets[0].Added);
         Assert.Equal(change.Sets[0].Removed.AsEnumerable(), read.Sets[0].Removed);
         Assert.Equal(Pod, Assert.Single(read.Pods));
-        Assert.Equal(change.FreedPods.AsEnumerable(), read.FreedPods);
+        Assert.Equal(change.RemovedPods.AsEnumerable(), read.RemovedPods);
     }
 
     [Fact]

@@ -151,7 +151,7 @@ internal sealed class TestCluster
     private bool Matches(PolicyRule rule, PortRange? ownPort, IpAddress other, PortRange port)
     {
         var isIngress = rule.Direction == PolicyDirection.Ingress;
-        if (rule.HasPortsOfPods ? isIngress && ownPort != port : rule.Ports is { } ports && !ports.Any(p => p.Contains(port.Protocol, port.First)))
+        if (rule.HasNamedPorts ? isIngress && ownPort != port : rule.Ports is { } ports && !ports.Any(p => p.Contains(port.Protocol, port.First)))
             return false;
         return rule.Peers is not { } sets
             || sets.SelectMany(set => State.Sets[set]).Any(peer => peer.Block.Contains(other) && (peer.Port is null || peer.Port == port));

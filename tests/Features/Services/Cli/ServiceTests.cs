@@ -24,7 +24,7 @@ public sealed class ServiceTests : IAsyncLifetime
     public async Task InitializeAsync()
     {
         _node = await WrittenNode.MakeAsync(1, _clock);
-        await HappenAsync(new ServicesChanged("the cluster's Services have been read", [Web, Empty], [], []) { Scope = ServiceScope.Pods, AreRead = true });
+        await HappenAsync(new ServicesChanged("the cluster's Services have been read", [Web, Empty], [], []) { Scope = ServiceScope.Pods, HasSynced = true });
         await _node.AttachAsync("shop/web-0");
     }
 

@@ -34,7 +34,7 @@ public sealed class ServiceEventFixtureTests
         [new(5, [new(IpAddress.Parse("fd00::5"), 53, EndpointUse.Local)], [new(IpAddress.Parse("fd00::6"), 53)])])
     {
         Scope = ServiceScope.Pods,
-        AreRead = true,
+        HasSynced = true,
     };
 
     private static readonly Dictionary<string, ServicesChanged> s_samples = new(StringComparer.Ordinal)

@@ -19,7 +19,7 @@ public sealed class ServiceEventsTests
 
     private static async Task AskForEventsAsync(ServiceJournal journal)
     {
-        Assert.Null(await journal.WriteAsync(ServiceState.Empty.With(ServiceScope.Pods, areRead: true), "--services is pods", default));
+        Assert.Null(await journal.WriteAsync(ServiceState.Empty.With(ServiceScope.Pods, hasSynced: true), "--services is pods", default));
         await using var admin = await RunningAdmin.StartAsync(new MemoryJournal());
         await using var server = new AdminServer([new ServiceRoutes(admin.Reader, TimeProvider.System, null, () => journal.Events)], admin.Reader, admin);
         await server.StartAsync(admin.SocketPath + "2", CancellationToken.None);

@@ -15,9 +15,9 @@ public sealed class ServiceFollowerTests
         node.Put("web", "10.96.0.10", "{addresses: [10.244.1.5], nodeName: node-a}");
         node.Put("db", "10.96.0.11", "{addresses: [10.244.2.6]}");
         await node.SettleAsync();
-        Assert.Equal((ServiceScope.Pods, true), (node.State.Scope, node.State.AreRead));
+        Assert.Equal((ServiceScope.Pods, true), (node.State.Scope, node.State.HasSynced));
         Assert.Equal(["10.244.1.5:8080 local", "10.244.2.6:8080"], node.Endpoints.Split(", ").Order());
-        Assert.Equal(["--services is pods", "the cluster's Services have been read"], (await node.JournalledAsync()).Select(e => e.Because));
+        Assert.Equal(["--services is pods", "the cluster's Services have been read"], (await node.JournalledAsync()).Select(e => e.Reason));
 
         node.Put("web", "10.96.0.10", "{addresses: [10.244.1.7], nodeName: node-a}");
         node.Put("db", "10.96.0.11", "{addresses: [10.244.2.8]}");
@@ -25,7 +25,7 @@ public sealed class ServiceFollowerTests
         var changes = await node.JournalledAsync();
         Assert.Equal(3, changes.Count);
         Assert.Equal(2, changes[2].Endpoints.Length);
-        Assert.Contains("EndpointSlice default/web changed", changes[2].Because, StringComparison.Ordinal);
+        Assert.Contains("EndpointSlice default/web changed", changes[2].Reason, StringComparison.Ordinal);
 
         node.Api.Api.Before = (_, _) => throw new KubernetesException("LIST", ApiFault.Unavailable, "it starts", hadNoEffect: true);
         await node.StopAsync();
@@ -51,14 +51,14 @@ public sealed class ServiceFollowerTests
         node.Put("web", "10.96.0.10", "{addresses: [10.244.1.5], conditions: {ready: false}}");
         await node.SettleAsync();
         Assert.Equal("", node.Endpoints);
-        Assert.Contains("EndpointSlice default/web serves nothing", (await node.JournalledAsync())[^1].Because, StringComparison.Ordinal);
+        Assert.Contains("EndpointSlice default/web serves nothing", (await node.JournalledAsync())[^1].Reason, StringComparison.Ordinal);
     });
 
     [Fact]
     public void A_cluster_without_Services_is_read_too() => ServiceNode.Run(async node =>
     {
         await node.SettleAsync();
-        Assert.True(node.State.AreRead);
+        Assert.True(node.State.HasSynced);
     });
 
     [Fact]
@@ -97,14 +97,15 @@ public sealed class ServiceFollowerTests
         var events = (await node.JournalledAsync()).SkipWhile(e => e.Frontends.IsEmpty).ToList();
         Assert.True(events.Count > 50);
         Assert.All(events, e => Assert.All(e.Frontends.Select(f => f.Id).Concat(e.Endpoints.Select(c => c.Id)), id => Assert.True(
-            e.Because.Contains($" default/{names[id]} changed", StringComparison.Ordinal) || e.Because.EndsWith(" more", StringComparison.Ordinal), $"{names[id]}: {e.Because}")));
+            e.Reason.Contains($" default/{names[id]} changed", StringComparison.Ordinal)
+                || e.Reason.EndsWith(" more", StringComparison.Ordinal), $"{names[id]}: {e.Reason}")));
     });
 
     [Fact]
     public void A_node_prefers_the_endpoints_of_the_zone_that_it_comes_into() => ServiceNode.Run(async node =>
     {
         node.Put("web", "10.96.0.10", "{addresses: [10.244.1.5], hints: {forZones: [{name: a}]}}", "{addresses: [10.244.2.5], hints: {forZones: [{name: b}]}}");
-        await node.UntilAsync(s => s.AreRead);
+        await node.UntilAsync(s => s.HasSynced);
         Assert.Equal("10.244.1.5:8080, 10.244.2.5:8080", node.Endpoints);
         node.Api.Api.State.LoadText("{apiVersion: v1, kind: Node, metadata: {name: node-a, labels: {topology.kubernetes.io/zone: b}}}");
         await node.SettleAsync();

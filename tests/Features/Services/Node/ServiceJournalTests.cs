@@ -19,7 +19,7 @@ public sealed class ServiceJournalTests : IDisposable
         var options = ServiceNode.Options with { JournalRetention = new Retention(TimeSpan.FromDays(7), 20 << 20) };
         var path = Path.Combine(_directory, ServiceHistory.Name);
         var state = ServiceState.Empty.With(
-            [.. Enumerable.Range(1, 1000).Select(id => Frontend((uint)id, 0))], []).With(ServiceScope.Pods, areRead: true);
+            [.. Enumerable.Range(1, 1000).Select(id => Frontend((uint)id, 0))], []).With(ServiceScope.Pods, hasSynced: true);
         var moments = new Queue<(DateTimeOffset At, ServiceState State)>();
         await ServiceNode.WithJournalAsync(SqliteNodeJournal.Open(path), options, time, async journal =>
         {

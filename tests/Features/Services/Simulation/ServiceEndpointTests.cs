@@ -28,7 +28,7 @@ public sealed class ServiceEndpointTests
                 var fold = machine.Agent.Core!.Fold;
                 var dns = new ServiceFrontend(1, "kube-system", "dns", "dns", PortRange.Udp, 53, [ServiceAddress.Parse("10.96.0.10")], 0,
                     [.. endpoints.Select(e => ServiceEndpoint.Parse(e))]);
-                fold.SetSlice(fold.State.Services.Apply(1, new ServicesChanged("", [dns], [], []) { Scope = ServiceScope.Pods, AreRead = true }));
+                fold.SetSlice(fold.State.Services.Apply(1, new ServicesChanged("", [dns], [], []) { Scope = ServiceScope.Pods, HasSynced = true }));
                 return Task.CompletedTask;
             });
 

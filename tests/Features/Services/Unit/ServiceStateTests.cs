@@ -41,38 +41,38 @@ public sealed class ServiceStateTests
     [Fact]
     public void A_change_of_endpoints_leaves_the_rest_of_the_frontend()
     {
-        var before = ServiceState.Empty.Apply(1, Nothing with { Frontends = [Web], Scope = ServiceScope.Pods, AreRead = true });
+        var before = ServiceState.Empty.Apply(1, Nothing with { Frontends = [Web], Scope = ServiceScope.Pods, HasSynced = true });
         var change = new EndpointsChanged(
             300, [ServiceEndpoint.Parse("10.244.2.5:8080 terminating"), ServiceEndpoint.Parse("10.244.0.9:8080")], [ServiceEndpoint.Parse("10.244.1.5:8080")]);
         var after = before.Apply(2, Nothing with { Endpoints = [change] });
         Assert.Equal(["10.244.0.9:8080", "10.244.2.5:8080 terminating"], after.Find(300)!.Endpoints.Select(e => e.ToString()));
         Assert.True(Web.EqualsExceptEndpoints(after.Find(300)));
         Assert.Equal([new FrontendChange(Web, after.Find(300))], after.ChangesSince(before));
-        Assert.Equal((2, ServiceScope.Pods, true), (after.SequenceNr, after.Scope, after.AreRead));
+        Assert.Equal((2, ServiceScope.Pods, true), (after.SequenceNr, after.Scope, after.HasSynced));
     }
 
     [Fact]
     public void Event_and_snapshot_bring_back_the_same()
     {
-        var change = Nothing with { Frontends = [Web], Scope = ServiceScope.Pods, AreRead = true };
+        var change = Nothing with { Frontends = [Web], Scope = ServiceScope.Pods, HasSynced = true };
         Assert.True(ServiceEvents.Catalog.TryDecode("services-changed/1", ServiceEvents.Catalog.Encode(change), out var e));
         Assert.Equal(Web, Assert.Single(Assert.IsType<ServicesChanged>(e).Frontends));
         var state = ServiceState.Empty.Apply(4, change);
         var read = ServiceStateSnapshot.Read(ServiceStateSnapshot.Write(state));
         Assert.Empty(read.ChangesSince(state));
-        Assert.Equal((4, ServiceScope.Pods, true, 300u), (read.SequenceNr, read.Scope, read.AreRead, read.LastId));
+        Assert.Equal((4, ServiceScope.Pods, true, 300u), (read.SequenceNr, read.Scope, read.HasSynced, read.LastId));
     }
 
     [Fact]
     public void A_large_snapshot_is_written_in_pieces_and_is_whole()
     {
         var many = Enumerable.Range(1, 1000).Select(id => Web with { Id = (uint)id, Port = (ushort)id });
-        var state = ServiceState.Empty.Apply(7, Nothing with { Frontends = [.. many], Scope = ServiceScope.All, AreRead = true });
+        var state = ServiceState.Empty.Apply(7, Nothing with { Frontends = [.. many], Scope = ServiceScope.All, HasSynced = true });
         var output = new ArrayBufferWriter<byte>();
         Assert.InRange(ServiceStateSnapshot.Write(state, output).Count(), 5, 100);
         var read = ServiceStateSnapshot.Read(output.WrittenSpan);
         Assert.Empty(read.ChangesSince(state));
-        Assert.Equal((7, ServiceScope.All, true, 1000u), (read.SequenceNr, read.Scope, read.AreRead, read.LastId));
+        Assert.Equal((7, ServiceScope.All, true, 1000u), (read.SequenceNr, read.Scope, read.HasSynced, read.LastId));
     }
 
     [Fact]

@@ -21,9 +21,9 @@ public sealed class AddressAssignmentsTests
         Sync("a b c", "192.0.2.1 192.0.2.2 192.0.2.3 192.0.2.4 192.0.2.5 192.0.2.6");
         Assert.Equal([2, 2, 2], Names("a b c").Select(n => _state.AddressesOn(n).Length));
         Assert.Equal("", Sync("a b c", "192.0.2.1 192.0.2.2 192.0.2.3 192.0.2.4 192.0.2.5 192.0.2.6"));
-        var before = _state.Places;
+        var before = _state.ByAddress;
         Assert.Equal("node d may announce virtual IPs", Sync("a b c d", "192.0.2.1 192.0.2.2 192.0.2.3 192.0.2.4 192.0.2.5 192.0.2.6"));
-        Assert.Equal(before, _state.Places);
+        Assert.Equal(before, _state.ByAddress);
         Assert.Equal("no node announces 192.0.2.1, 192.0.2.2 any more: released", Sync("a b c d", "192.0.2.3 192.0.2.4 192.0.2.5 192.0.2.6"));
     }
 
@@ -43,7 +43,7 @@ public sealed class AddressAssignmentsTests
         Assert.Equal($"node {first} can announce virtual IPs again; node {first} announces 192.0.2.1: a node may announce it again", Return(first));
         Assert.Equal($"node {second} can announce virtual IPs again", Return(second));
         Assert.Equal("", Return(second));
-        Assert.Equal(new NodeName(first), _state.Places[IpAddress.Parse("192.0.2.1")].Node);
+        Assert.Equal(new NodeName(first), _state.ByAddress[IpAddress.Parse("192.0.2.1")].Node);
     }
 
     [Fact]
@@ -52,7 +52,7 @@ public sealed class AddressAssignmentsTests
         Sync("a b c", "192.0.2.1@a,b");
         Assert.StartsWith("node b announces no virtual IPs: it is silent", Fail("b", "it is silent", by: "a"), StringComparison.Ordinal);
         Assert.Equal("", Fail("a", "it is silent", by: "b"));
-        Assert.Equal(new NodeName("a"), _state.Places[IpAddress.Parse("192.0.2.1")].Node);
+        Assert.Equal(new NodeName("a"), _state.ByAddress[IpAddress.Parse("192.0.2.1")].Node);
     }
 
     [Fact]
@@ -69,7 +69,7 @@ public sealed class AddressAssignmentsTests
     public void An_address_whose_Service_asks_for_it_is_only_at_nodes_with_endpoints()
     {
         Sync("a b c", "192.0.2.1@b");
-        Assert.Equal(new NodeName("b"), _state.Places[IpAddress.Parse("192.0.2.1")].Node);
+        Assert.Equal(new NodeName("b"), _state.ByAddress[IpAddress.Parse("192.0.2.1")].Node);
         Assert.Equal("node c announces 192.0.2.1: node b has no endpoint of its Service any more", Sync("a b c", "192.0.2.1@c"));
         Assert.Equal("node c announces 192.0.2.1: node b has no endpoint of its Service any more", Sync("a b c", "192.0.2.1@a,c"));
         Assert.Equal("no node announces 192.0.2.1: its Service has externalTrafficPolicy Local, and no eligible node has an endpoint",
@@ -112,11 +112,11 @@ public sealed class AddressAssignmentsTests
             {
                 var (before, command) = (_state, Any(draw));
                 var when = $"seed {seed}, step {step}: {command}: {Do(command)}";
-                foreach (var (address, place) in _state.Places)
+                foreach (var (address, place) in _state.ByAddress)
                 {
                     var may = _state.Nodes.Where(n => _state.IsReady(n) && place.IsCandidate(n)).ToList();
                     Assert.True(place.Node is { } node ? may.Contains(node) : may.Count == 0, when);
-                    if (before.Places.GetValueOrDefault(address)?.Node is { } old && may.Contains(old))
+                    if (before.ByAddress.GetValueOrDefault(address)?.Node is { } old && may.Contains(old))
                         Assert.True(old == place.Node, when);
                 }
                 Assert.True(Do(command) == "", $"{when}; and again");
@@ -126,7 +126,7 @@ public sealed class AddressAssignmentsTests
 
     private static Command Any(Draw draw) => draw.Next(5) switch
     {
-        0 => new Command.Fail(Node(draw), "it is silent"),
+        0 => new Command.FailNode(Node(draw), "it is silent"),
         1 => new Command.RecoverNode(Node(draw)),
         _ => new Command.Sync(
             Enumerable.Range(1, 5).Where(_ => draw.Next(3) > 0).ToImmutableSortedDictionary(i => IpAddress.Parse($"192.0.2.{i}"),
@@ -150,7 +150,7 @@ public sealed class AddressAssignmentsTests
     }
 
     private string Fail(string node, string reason, string? by = null) =>
-        Do(new Command.Fail(new NodeName(node), reason, by is null ? null : new NodeName(by)));
+        Do(new Command.FailNode(new NodeName(node), reason, by is null ? null : new NodeName(by)));
 
     private string Return(string node) => Do(new Command.RecoverNode(new NodeName(node)));
 

@@ -66,7 +66,7 @@ public sealed class AddressCandidatesTests
         Publish(world, 2);
         await world.Until(async () => (await PlaceAsync(world, Address)).Binding is not null);
         api.IsReachable = false;
-        await world.TellAsync(new AddressAssignments.Command.Fail((await world.PlaceOfAsync(Address))!.Value, "its machine is silent"));
+        await world.TellAsync(new AddressAssignments.Command.FailNode((await world.PlaceOfAsync(Address))!.Value, "its machine is silent"));
         Assert.Equal(new AddressBinding(Ports: ["TCP/80"]), (await PlaceAsync(world, Address)).Binding);
     });
 
@@ -79,9 +79,9 @@ public sealed class AddressCandidatesTests
         api.Service("web");
         await world.Until(async () => await world.PlaceOfAsync(Address) is not null);
         var place = await PlaceAsync(world, Address);
-        Assert.Equal(16, place.Among!.Value.Length);
-        foreach (var node in place.Among.Value)
-            await world.TellAsync(new AddressAssignments.Command.Fail(node, "its machine is silent"));
+        Assert.Equal(16, place.Candidates!.Value.Length);
+        foreach (var node in place.Candidates.Value)
+            await world.TellAsync(new AddressAssignments.Command.FailNode(node, "its machine is silent"));
         await world.Until(async () => await world.PlaceOfAsync(Address) is not null);
         Assert.NotEqual(world.Nodes[0].Name, await world.PlaceOfAsync(Address));
     }, nodes: 19);
@@ -95,7 +95,7 @@ public sealed class AddressCandidatesTests
             world.NodeObjects!.SetLabels(node.Name, NodeObservation.ExcludeLabel);
         api.Pool("lan", $"{Address}-192.0.2.101");
         api.Service("web");
-        await world.Until(async () => (await world.PlacesAsync()).Places.Count == 1);
+        await world.Until(async () => (await world.PlacesAsync()).ByAddress.Count == 1);
         var place = await PlaceAsync(world, Address);
         Assert.Equal(isIgnored, place.Node is not null);
         Assert.Equal(!isIgnored, place.Reason.Contains($"{NodeObservation.ExcludeLabel}, and --ignore-exclude-lb is off", StringComparison.Ordinal));
@@ -137,7 +137,7 @@ public sealed class AddressCandidatesTests
     private static Task SettleAsync(NetworkWorld world) => Task.Delay(TimeSpan.FromSeconds(0.5), world.Time);
 
     private static async Task<AddressAssignments.Assignment> PlaceAsync(NetworkWorld world, string address) =>
-        (await world.PlacesAsync()).Places[IpAddress.Parse(address)];
+        (await world.PlacesAsync()).ByAddress[IpAddress.Parse(address)];
 
     private static void Play(Func<NetworkWorld, AddressApi, Task> act, int nodes = 3, bool ignoresLabel = false) => SimulatedLoop.Run(async time =>
     {

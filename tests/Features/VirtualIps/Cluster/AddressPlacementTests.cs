@@ -20,12 +20,12 @@ public sealed class AddressPlacementTests
         var first = (await world.PlaceOfAsync(Address))!.Value;
         await world.DrainAsync(first, isDrained: true);
         await world.Until(async () => await world.PlaceOfAsync(Address) is { } now && now != first);
-        Assert.Equal($"node {first} is no longer eligible: it is drained", (await world.PlacesAsync()).Places[IpAddress.Parse(Address)].Reason);
+        Assert.Equal($"node {first} is no longer eligible: it is drained", (await world.PlacesAsync()).ByAddress[IpAddress.Parse(Address)].Reason);
         await world.DrainAsync(first, isDrained: false);
         await Task.Delay(TimeSpan.FromMinutes(1), world.Time);
         Assert.NotEqual(first, await world.PlaceOfAsync(Address));
         api.DeleteService("web");
-        await world.Until(async () => (await world.PlacesAsync()).Places.IsEmpty);
+        await world.Until(async () => (await world.PlacesAsync()).ByAddress.IsEmpty);
         Assert.Empty(world.Troubles);
     });
 
@@ -64,7 +64,7 @@ public sealed class AddressPlacementTests
         api.Service("web");
         await world.Until(async () => await world.PlaceOfAsync(Address) is not null);
         var first = (await world.PlaceOfAsync(Address))!.Value;
-        await world.TellAsync(new AddressAssignments.Command.Fail(first, "its machine is silent"));
+        await world.TellAsync(new AddressAssignments.Command.FailNode(first, "its machine is silent"));
         var second = await world.PlaceOfAsync(Address);
         Assert.NotEqual(first, second);
         api.Service("other");
@@ -85,7 +85,7 @@ public sealed class AddressPlacementTests
         api.Endpoints("web");
         await world.Until(async () => await world.PlaceOfAsync(Address) is null);
         Assert.StartsWith("its Service has externalTrafficPolicy Local",
-            (await world.PlacesAsync()).Places[IpAddress.Parse(Address)].Reason, StringComparison.Ordinal);
+            (await world.PlacesAsync()).ByAddress[IpAddress.Parse(Address)].Reason, StringComparison.Ordinal);
         api.Service("web");
         await world.Until(async () => await world.PlaceOfAsync(Address) is not null);
     });

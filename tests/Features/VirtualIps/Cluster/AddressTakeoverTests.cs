@@ -86,7 +86,7 @@ public sealed class AddressTakeoverTests
             api.Show(protocol, """[{"ip": "192.0.2.5"}]""");
         }
         api.Pool("lan", "192.0.2.0/29");
-        await world.Until(async () => (await world.AddressesAsync()).Held.GetValueOrDefault(IpAddress.Parse("192.0.2.5"), []).Length == 2);
+        await world.Until(async () => (await world.AddressesAsync()).Allocations.GetValueOrDefault(IpAddress.Parse("192.0.2.5"), []).Length == 2);
         Assert.Equal(("192.0.2.5", "192.0.2.5"), (api.Shown("tcp"), api.Shown("udp")));
     });
 
@@ -120,8 +120,8 @@ public sealed class AddressTakeoverTests
         api.Service("dns", first, Key, ports: "{port: 53}");
         await world.Until(() => api.Shown("dns") == "192.0.2.1");
         api.Service("a-web", second, Key + ns);
-        await world.Until(async () => (await world.AddressesAsync()).Held.Values.Sum(uses => uses.Length) == 2);
-        Assert.Equal((addresses, "192.0.2.1"), ((await world.AddressesAsync()).Held.Count, api.Shown("dns")));
+        await world.Until(async () => (await world.AddressesAsync()).Allocations.Values.Sum(uses => uses.Length) == 2);
+        Assert.Equal((addresses, "192.0.2.1"), ((await world.AddressesAsync()).Allocations.Count, api.Shown("dns")));
     });
 
     [Fact]

@@ -72,13 +72,13 @@ public sealed class ClusterAddressesTests
     {
         Pool("a", "192.0.2.1-192.0.2.9");
         Give("web");
-        Assert.Equal("address-held: 192.0.2.1 is in use by Service shop/web", Give("api", wished: "192.0.2.1"));
-        Assert.Equal("address-outside: 198.51.100.7 is in no matching address pool (a: 192.0.2.1-192.0.2.9)", Give("api", wished: "198.51.100.7"));
+        Assert.Equal("address-held: 192.0.2.1 is in use by Service shop/web", Give("api", desired: "192.0.2.1"));
+        Assert.Equal("address-outside: 198.51.100.7 is in no matching address pool (a: 192.0.2.1-192.0.2.9)", Give("api", desired: "198.51.100.7"));
         Assert.Equal("192.0.2.1 was released by Service shop/web: Service shop/web asks for 192.0.2.7 instead; "
-            + "192.0.2.7 of address pool a was assigned to Service shop/web", Give("web", wished: "192.0.2.7"));
-        Assert.Equal("", Give("web", wished: "192.0.2.7"));
-        Assert.StartsWith("address-held", Give("api", wished: "192.0.2.7"), StringComparison.Ordinal);
-        Assert.StartsWith("192.0.2.1 ", Give("api", wished: "192.0.2.1"), StringComparison.Ordinal);
+            + "192.0.2.7 of address pool a was assigned to Service shop/web", Give("web", desired: "192.0.2.7"));
+        Assert.Equal("", Give("web", desired: "192.0.2.7"));
+        Assert.StartsWith("address-held", Give("api", desired: "192.0.2.7"), StringComparison.Ordinal);
+        Assert.StartsWith("192.0.2.1 ", Give("api", desired: "192.0.2.1"), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -90,12 +90,12 @@ public sealed class ClusterAddressesTests
         Assert.StartsWith("192.0.2.1 ", Give("udp", sharing: udp), StringComparison.Ordinal);
         Assert.StartsWith("192.0.2.2 ", Give("other", sharing: udp with { Key = "other" }), StringComparison.Ordinal);
         Assert.StartsWith("address-held: 192.0.2.1 is in use by Service shop/tcp, Service shop/udp, which does not share it by the same key",
-            Give("third", wished: "192.0.2.1", sharing: tcp), StringComparison.Ordinal);
+            Give("third", desired: "192.0.2.1", sharing: tcp), StringComparison.Ordinal);
         Assert.Equal("192.0.2.1 was released by Service shop/udp: Service shop/tcp has it too, and they can't share it any more", Give("udp", sharing: tcp));
         Assert.Empty(_state.Quarantined);
         Assert.StartsWith("192.0.2.3 ", Give("udp", sharing: tcp), StringComparison.Ordinal);
         Assert.StartsWith("192.0.2.1 ", Give("tcp"), StringComparison.Ordinal);
-        Assert.Null(Assert.Single(_state.Held[IpAddress.Parse("192.0.2.1")]).Sharing);
+        Assert.Null(Assert.Single(_state.Allocations[IpAddress.Parse("192.0.2.1")]).Sharing);
     }
 
     [Fact]
@@ -109,7 +109,7 @@ public sealed class ClusterAddressesTests
         Assert.Equal("address pool a assigns no more addresses: gone", Do(new Command.RemovePool("a", "gone")));
         Assert.Equal("", Do(new Command.RemovePool("a", "gone")));
         Assert.Equal("", Give("web"));
-        Assert.Single(_state.Held);
+        Assert.Single(_state.Allocations);
     }
 
     [Fact]
@@ -163,14 +163,14 @@ public sealed class ClusterAddressesTests
 
     private void Check(string when)
     {
-        foreach (var (address, uses) in _state.Held)
+        foreach (var (address, uses) in _state.Allocations)
         {
             Assert.False(uses.IsEmpty || _state.Quarantined.ContainsKey(address), when);
             Assert.True(uses.Length == 1 || uses.All(u => u.Sharing is not null) && uses.Select(u => u.Sharing!.Key).Distinct().Count() == 1, when);
             var ports = uses.SelectMany(u => u.Sharing?.Ports ?? []).ToList();
             Assert.True(ports.Count == ports.Distinct().Count(), when);
         }
-        var holders = _state.Held.SelectMany(h => h.Value.Select(u => (u.Holder.Uid, h.Key.IsV6))).ToList();
+        var holders = _state.Allocations.SelectMany(h => h.Value.Select(u => (u.Owner.Uid, h.Key.IsV6))).ToList();
         Assert.True(holders.Count == holders.Distinct().Count(), when);
         CheckFound(when);
     }
@@ -181,25 +181,25 @@ public sealed class ClusterAddressesTests
         for (var name = 0; name < 6; name++)
         {
             var uid = Holder($"s{name}").Uid;
-            var held = _state.Held.Where(h => h.Value.Any(u => u.Holder.Uid == uid)).Select(h => (IpAddress?)h.Key).FirstOrDefault();
+            var held = _state.Allocations.Where(h => h.Value.Any(u => u.Owner.Uid == uid)).Select(h => (IpAddress?)h.Key).FirstOrDefault();
             Assert.True(_state.Find(uid, isV6: false)?.Address == held, when);
         }
-        var stored = new State(_state.Pools, _state.Held, _state.Quarantined);
+        var stored = new State(_state.Pools, _state.Allocations, _state.Quarantined);
         foreach (var (first, last) in new[] { (0, 7), (1, 6), (2, 3), (4, 4) })
         {
             var range = new AddressRange(At(first), At(last));
             var free = Enumerable.Range(first, last - first + 1).Select(i => (IpAddress?)At(i))
-                .FirstOrDefault(a => !_state.Held.ContainsKey(a!.Value) && !_state.Quarantined.ContainsKey(a.Value));
+                .FirstOrDefault(a => !_state.Allocations.ContainsKey(a!.Value) && !_state.Quarantined.ContainsKey(a.Value));
             Assert.True(_state.Index.LowestFree(range) == free && stored.Index.LowestFree(range) == free, when);
-            var counted = (_state.Held.Keys.Count(range.Contains), _state.Quarantined.Keys.Count(range.Contains));
+            var counted = (_state.Allocations.Keys.Count(range.Contains), _state.Quarantined.Keys.Count(range.Contains));
             Assert.True(_state.Index.Count([range]) == counted && stored.Index.Count([range]) == counted, when);
         }
         foreach (var index in new[] { _state.Index, stored.Index })
         {
             Assert.True(index.ByAge.SequenceEqual(_state.Quarantined.Select(r => (r.Value.Since, r.Key)).OrderBy(r => r.Since)), when);
             Assert.True(index.QuarantinedFor(Holder("s0", "another"))
-                .SequenceEqual(_state.Quarantined.Where(r => r.Value.Holder.Name == "s0").Select(r => r.Key)), when);
-            Assert.True(index.BySharingKey["k0"].SequenceEqual(_state.Held.Where(h => h.Value[0].Sharing?.Key == "k0").Select(h => h.Key)), when);
+                .SequenceEqual(_state.Quarantined.Where(r => r.Value.Owner.Name == "s0").Select(r => r.Key)), when);
+            Assert.True(index.BySharingKey["k0"].SequenceEqual(_state.Allocations.Where(h => h.Value[0].Sharing?.Key == "k0").Select(h => h.Key)), when);
         }
 
         static IpAddress At(int host) => IpAddress.Parse("192.0.2.0").Plus((UInt128)host);
@@ -209,9 +209,9 @@ public sealed class ClusterAddressesTests
 
     private string Pool(string name, params string[] ranges) => Do(new Command.SetPool(name, [.. ranges.Select(r => AddressRange.Parse(r))]));
 
-    private string Give(string name, bool isV6 = false, ImmutableArray<string>? pools = null, string? wished = null, AddressSharing? sharing = null,
+    private string Give(string name, bool isV6 = false, ImmutableArray<string>? pools = null, string? desired = null, AddressSharing? sharing = null,
         string? uid = null) =>
-        Do(new Command.AllocateIp(Holder(name, uid), isV6, pools ?? ["a", "b"], wished is null ? null : IpAddress.Parse(wished), null, sharing));
+        Do(new Command.AllocateIp(Holder(name, uid), isV6, pools ?? ["a", "b"], desired is null ? null : IpAddress.Parse(desired), null, sharing));
 
     private string Return(string name, string address) => Do(new Command.ReleaseIp(Holder(name), IpAddress.Parse(address), "it is gone"));
 

@@ -75,7 +75,7 @@ public sealed class ServiceAddressTests
         api.Pool("public", "192.0.2.0/24");
         await world.Until(() => api.Says("public").StartsWith("1 used", StringComparison.Ordinal));
         Assert.Equal("192.0.2.77", api.Shown("web"));
-        Assert.True((await world.AddressesAsync()).Held.ContainsKey(IpAddress.Parse("192.0.2.77")));
+        Assert.True((await world.AddressesAsync()).Allocations.ContainsKey(IpAddress.Parse("192.0.2.77")));
     });
 
     [Fact]
@@ -87,11 +87,11 @@ public sealed class ServiceAddressTests
         api.IsReachable = false;
         api.Service("web", type: "ClusterIP");
         await Task.Delay(While, world.Time);
-        Assert.Single((await world.AddressesAsync()).Held);
+        Assert.Single((await world.AddressesAsync()).Allocations);
         api.IsReachable = true;
         await world.Until(() => api.Says("public").StartsWith("0 used", StringComparison.Ordinal));
         Assert.Equal("", api.Shown("web"));
-        Assert.Empty((await world.AddressesAsync()).Held);
+        Assert.Empty((await world.AddressesAsync()).Allocations);
     });
 
     [Fact]
@@ -183,7 +183,7 @@ public sealed class ServiceAddressTests
         api.DeletePool("public");
         await world.MoveAsync();
         await Task.Delay(While, world.Time);
-        Assert.Equal(3, (await world.AddressesAsync()).Held.Count);
+        Assert.Equal(3, (await world.AddressesAsync()).Allocations.Count);
         api.IsReachable = true;
         await world.Until(async () => (await world.AddressesAsync()).Pools.IsEmpty);
         await Task.Delay(While, world.Time);

@@ -49,8 +49,8 @@ public sealed class VirtualIpTraceTests : IAsyncLifetime
 
         Assert.Equal("node node-a announces 198.51.100.65: it is new", $"{exchange.VirtualIp}");
         Assert.Equal("delivered to pod default/web on node-a, and answered", $"{exchange}");
-        Assert.Equal([_a.Name, _b.Name], exchange.Endpoints[1].Packet!.Hops.Select(h => h.Node.Name));
-        Assert.Equal("delivered to pod default/db on node-b, and answered", $"{exchange.Endpoints[1]}");
+        Assert.Equal([_a.Name, _b.Name], exchange.EndpointExchanges[1].Packet!.Hops.Select(h => h.Node.Name));
+        Assert.Equal("delivered to pod default/db on node-b, and answered", $"{exchange.EndpointExchanges[1]}");
     }
 
     [Fact]
@@ -79,7 +79,7 @@ public sealed class VirtualIpTraceTests : IAsyncLifetime
     {
         await PlaceAsync(_b.Name, "it is new");
         Assert.Equal("node node-b announces 198.51.100.65: it is new; give that node's --journal too to follow it there", $"{await AskAsync(_a)}");
-        Assert.Equal("delivered to pod default/db on node-b, and answered", $"{(await AskAsync(_a, _b)).Endpoints[1]}");
+        Assert.Equal("delivered to pod default/db on node-b, and answered", $"{(await AskAsync(_a, _b)).EndpointExchanges[1]}");
     }
 
     [Fact]
@@ -92,7 +92,7 @@ public sealed class VirtualIpTraceTests : IAsyncLifetime
         await using var here = await NodeHistory.OpenAsync(_a.Path, default);
         await using var there = await NodeHistory.OpenAsync(_b.Path, default);
 
-        var story = await Verdicts.BuildHistoryAsync([here, there], Question, new EventBound(null, _placed), default);
+        var story = await VerdictReplay.BuildHistoryAsync([here, there], Question, new EventBound(null, _placed), default);
 
         Assert.True(story.First.IsAnswered, $"{story.First}");
         var flip = Assert.Single(story.Flips);

@@ -113,7 +113,7 @@ public sealed class AddressWatchTests
     {
         world.CanAsk = false;
         await world.PassAsync(3);
-        world.Write(new AddressAssignments.Command.Fail(Self, "its machine is silent", new NodeName("a")));
+        world.Write(new AddressAssignments.Command.FailNode(Self, "its machine is silent", new NodeName("a")));
         await world.PassAsync(60);
         Assert.Empty(world.Told);
         world.CanAsk = true;

@@ -122,7 +122,7 @@ public sealed class VirtualIpSpeakerTests
     {
         public IpAddress[] Announced { get; private set; } = [];
 
-        public ImmutableArray<IpAddress> Select(AddressAssignments.State places, NodeName node) => [.. places.Places.Keys];
+        public ImmutableArray<IpAddress> Select(AddressAssignments.State places, NodeName node) => [.. places.ByAddress.Keys];
 
         public Task<ImmutableArray<IpAddress>> ReadAsync(CancellationToken cancellationToken) => Task.FromResult(Announced.ToImmutableArray());
 

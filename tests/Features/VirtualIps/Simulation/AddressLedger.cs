@@ -16,13 +16,13 @@ internal sealed class AddressLedger(SimulationRun run)
             switch (e)
             {
                 case ClusterAddressEvent.VirtualIpAllocated given:
-                    run.Check(!_holders.ContainsKey(given.Address), $"{given.Address} is nobody's when {given.Holder} gets it");
-                    run.Check(!_holders.ContainsValue(given.Holder.Uid), $"{given.Holder} has no address yet when it gets {given.Address}");
-                    _holders[given.Address] = given.Holder.Uid;
+                    run.Check(!_holders.ContainsKey(given.Address), $"{given.Address} is nobody's when {given.Owner} gets it");
+                    run.Check(!_holders.ContainsValue(given.Owner.Uid), $"{given.Owner} has no address yet when it gets {given.Address}");
+                    _holders[given.Address] = given.Owner.Uid;
                     break;
                 case ClusterAddressEvent.VirtualIpReleased returned:
-                    run.Check(_holders.Remove(returned.Address, out var holder) && holder == returned.Holder.Uid,
-                        $"{returned.Address} is {returned.Holder}'s to return");
+                    run.Check(_holders.Remove(returned.Address, out var holder) && holder == returned.Owner.Uid,
+                        $"{returned.Address} is {returned.Owner}'s to return");
                     break;
             }
         }

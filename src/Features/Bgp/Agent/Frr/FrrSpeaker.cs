@@ -30,10 +30,10 @@ internal sealed class FrrSpeaker(string directory, TimeProvider time) : IBgpSpea
         var (file, profiles) = (desired.BgpdFile(), desired.BfddFile());
         Write("bfdd.conf", profiles);
         Write("bgpd.conf", file);
-        var (running, hadProfiles) = (isAudit || !_bgpd.IsOpen ? null : _running, _profiles == profiles);
+        var (running, areProfilesCurrent) = (isAudit || !_bgpd.IsOpen ? null : _running, _profiles == profiles);
         (_running, _profiles) = (null, null);
         List<string> refused = [];
-        if (running is null || !hadProfiles)
+        if (running is null || !areProfilesCurrent)
         {
             // A connection from before a restart of FRR would fail.
             _bfdd.Dispose();

@@ -42,7 +42,7 @@ internal static partial class BgpFields
 
     public static IpAddress Address(string field, string text) => !IpAddress.TryParse(text, CultureInfo.InvariantCulture, out var address)
         ? throw new FormatException($"{field} must be an IP address, not '{Truncate(text)}'")
-        : address.ToNet().IsIPv6LinkLocal ? throw new FormatException($"{field} {address} is link-local: name the interface instead")
+        : address.ToIPAddress().IsIPv6LinkLocal ? throw new FormatException($"{field} {address} is link-local: name the interface instead")
         : address.Bits == 0 ? throw new FormatException($"{field} must be a host's address, not {address}")
         : address;
 

@@ -28,12 +28,13 @@ internal sealed record KubeRouterSettings(uint? Asn, ImmutableArray<BgpNeighbor>
     /// <param name="faults">Receives a sentence for each annotation that is invalid, and so ignored.</param>
     public static KubeRouterSettings Of(ObjectMeta node, ICollection<string> faults)
     {
-        var asn = Try(() => Text("node.asn") is { } text ? BgpFields.Asn($"{Prefix}node.asn", text) : (uint?)null, null);
+        var asn = ReadOrDefault(() => Text("node.asn") is { } text ? BgpFields.Asn($"{Prefix}node.asn", text) : (uint?)null, null);
         return new KubeRouterSettings(asn,
-            Try(() => [.. (Text("peers") is { } yaml ? ParsePeers(yaml) : ListedPeers()).Select(peer => NeighborOf(peer, asn ?? DefaultAsn))],
+            ReadOrDefault(() => [.. (Text("peers") is { } yaml ? ParsePeers(yaml) : ListedPeers()).Select(peer => NeighborOf(peer, asn ?? DefaultAsn))],
                 ImmutableArray<BgpNeighbor>.Empty),
-            Try(() => BgpFields.Communities($"{Prefix}node.bgp.communities", List("node.bgp.communities")), []),
-            Try(() => Text("path-prepend.as") is not { } text ? [] : ImmutableArray.CreateRange(Enumerable.Repeat(BgpFields.Asn($"{Prefix}path-prepend.as", text),
+            ReadOrDefault(() => BgpFields.Communities($"{Prefix}node.bgp.communities", List("node.bgp.communities")), []),
+            ReadOrDefault(() =>
+                Text("path-prepend.as") is not { } text ? [] : ImmutableArray.CreateRange(Enumerable.Repeat(BgpFields.Asn($"{Prefix}path-prepend.as", text),
                 (int)Number($"{Prefix}path-prepend.repeat-n", Text("path-prepend.repeat-n") ?? "", 0, BgpAdvertisementReader.MaxPrepend))), []));
 
         string? Text(string name) => node.Annotations?.GetValueOrDefault(Prefix + name)?.Trim() is { Length: > 0 } text ? text : null;
@@ -47,7 +48,7 @@ internal sealed record KubeRouterSettings(uint? Asn, ImmutableArray<BgpNeighbor>
             return ($"{Prefix}{name}[{i}]", List(name).ElementAtOrDefault(i));
         }));
 
-        T Try<T>(Func<T> read, T fallback)
+        T ReadOrDefault<T>(Func<T> read, T fallback)
         {
             try
             {

@@ -8,9 +8,9 @@ namespace Fabric.Compatibility.Agent;
 
 /// <summary>k-vswitch's settings, under its own key names.</summary>
 /// <param name="Source">The origin of the settings, for messages.</param>
-/// <param name="IsOfOneNode">Whether they apply to one node. If they differ from this agent's options, only that node is unreachable.</param>
+/// <param name="IsPerNode">Whether they apply to one node. If they differ from this agent's options, only that node is unreachable.</param>
 public sealed record VSwitchSettings(
-    string Source, [property: JsonPropertyName("IsOfOneNode")] bool IsOfOneNode, ImmutableSortedDictionary<string, string> Values)
+    string Source, [property: JsonPropertyName("IsOfOneNode")] bool IsPerNode, ImmutableSortedDictionary<string, string> Values)
 {
     private static readonly (string Key, string Option)[] s_options =
         [("clusterCIDR", "cluster-cidr"), ("serviceCIDR", "service-cidr"), ("overlayType", "overlay")];

@@ -45,7 +45,7 @@ public sealed class VSwitchSettingsReader(IKubernetesApi api, string stateDir, A
         try
         {
             var map = await api.GetAsync(ConfigMapObject.Resource, Namespace, Name, cancellationToken);
-            return new VSwitchSettings($"ConfigMap {Namespace}/{Name}", IsOfOneNode: false, map.Data ?? ImmutableSortedDictionary<string, string>.Empty);
+            return new VSwitchSettings($"ConfigMap {Namespace}/{Name}", IsPerNode: false, map.Data ?? ImmutableSortedDictionary<string, string>.Empty);
         }
         catch (KubernetesException e) when (e.Fault is ApiFault.NotFound)
         {
@@ -73,7 +73,7 @@ public sealed class VSwitchSettingsReader(IKubernetesApi api, string stateDir, A
         }
     }
 
-    private static VSwitchSettings ToSettings(VSwitchConfigObject config) => new($"VSwitchConfig {config.Metadata.Name}", IsOfOneNode: true,
+    private static VSwitchSettings ToSettings(VSwitchConfigObject config) => new($"VSwitchConfig {config.Metadata.Name}", IsPerNode: true,
         ImmutableSortedDictionary<string, string>.Empty
             .Add("clusterCIDR", config.Spec?.ClusterCIDR ?? "")
             .Add("serviceCIDR", config.Spec?.ServiceCIDR ?? "")

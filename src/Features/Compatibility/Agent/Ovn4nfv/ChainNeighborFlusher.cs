@@ -65,7 +65,7 @@ internal sealed class ChainNeighborFlusher(NodeProjection projection, Reconciler
                 return null;
             foreach (var entry in netlink.ListNeighbours(AddressFamily.InterNetwork, link.Index))
             {
-                if (!entry.State.HasFlag(NeighbourStates.Permanent) && addresses.Any(a => a.ToNet().Equals(entry.Address)))
+                if (!entry.State.HasFlag(NeighbourStates.Permanent) && addresses.Any(a => a.ToIPAddress().Equals(entry.Address)))
                     netlink.DeleteNeighbour(link.Index, entry.Address);
             }
             return null;

@@ -16,7 +16,7 @@ public sealed class ChainRoutes(Sysctl sysctl)
     /// <summary>The protocol number of Fabric's routes. It is free for private use, like all numbers from 5 to 255 that rtnetlink.h does not define.</summary>
     private const byte Protocol = 0xFA;
 
-    private static readonly Cidr[] s_halves = [new(IpAddress.V4(0), 1), new(IpAddress.V4(0x8000_0000), 1)];
+    private static readonly Cidr[] s_defaultRouteHalves = [new(IpAddress.V4(0), 1), new(IpAddress.V4(0x8000_0000), 1)];
 
     /// <summary>Applies the given configuration to a pod.</summary>
     /// <param name="interfaces">All of the pod's interfaces that a chain has ever used.</param>
@@ -35,11 +35,11 @@ public sealed class ChainRoutes(Sysctl sysctl)
             SetRoutes(netlink, [.. present.SelectMany(i => i.Value.Routes.SelectMany(r => RoutesOf(r, links[i.Key.Value])))], bypassCidrs);
             pod.Run(() =>
             {
-                foreach (var (name, use) in present)
+                foreach (var (name, config) in present)
                 {
                     // The default value for an unmodified interface.
                     var defaultValue = sysctl.Read("net/ipv4/conf/default/forwarding");
-                    sysctl.Set($"net/ipv4/conf/{name}/forwarding", use.Forwards ? "1" : defaultValue);
+                    sysctl.Set($"net/ipv4/conf/{name}/forwarding", config.Forwards ? "1" : defaultValue);
                 }
                 return true;
             });
@@ -58,7 +58,7 @@ public sealed class ChainRoutes(Sysctl sysctl)
         {
             desired.AddRange(bypassCidrs.Where(c => !c.IsV6).Select(c => new Route
             {
-                Destination = new(c.Network.ToNet(), c.PrefixLength), Gateway = defaultRoute.Gateway, OnLink = true,
+                Destination = new(c.Network.ToIPAddress(), c.PrefixLength), Gateway = defaultRoute.Gateway, OnLink = true,
                 LinkIndex = defaultRoute.LinkIndex, Protocol = Protocol,
             }));
         }
@@ -73,8 +73,9 @@ public sealed class ChainRoutes(Sysctl sysctl)
 
     /// <summary>Splits a default route into two /1 routes, which override the pod's default route without replacing it.</summary>
     private static IEnumerable<Route> RoutesOf(PodRoute route, int link) =>
-        (route.Destination.PrefixLength == 0 ? s_halves : [route.Destination]).Select(to => new Route
+        (route.Destination.PrefixLength == 0 ? s_defaultRouteHalves : [route.Destination]).Select(to => new Route
         {
-            Destination = new(to.Network.ToNet(), to.PrefixLength), Gateway = route.Gateway?.ToNet(), OnLink = true, LinkIndex = link, Protocol = Protocol,
+            Destination = new(to.Network.ToIPAddress(), to.PrefixLength), Gateway = route.Gateway?.ToIPAddress(),
+            OnLink = true, LinkIndex = link, Protocol = Protocol,
         });
 }

@@ -156,11 +156,11 @@ public sealed class ChainWatcher(IKubernetesApi api, TimeProvider time)
             var annotation = s_annotations.Select(n => metadata.Annotations?.GetValueOrDefault(n)).FirstOrDefault(n => n is not null);
             var isRunning = pod.Status?.Phase == "Running" && metadata.DeletionTimestamp is null && NodeName.Validate(node ?? "") is null;
             return new ObservedPod(metadata.CreationTimestamp,
-                isRunning ? new ChainPod(metadata.Namespace!, metadata.Name!, metadata.Uid!, new NodeName(node!), Interfaces(annotation)) : null);
+                isRunning ? new ChainPod(metadata.Namespace!, metadata.Name!, metadata.Uid!, new NodeName(node!), ParseInterfaces(annotation)) : null);
         }
 
         /// <summary>Parses a pod's interface annotation. Invalid entries are skipped, because any user who can edit the pod can write it.</summary>
-        private static ImmutableArray<ChainInterface> Interfaces(string? annotation)
+        private static ImmutableArray<ChainInterface> ParseInterfaces(string? annotation)
         {
             try
             {

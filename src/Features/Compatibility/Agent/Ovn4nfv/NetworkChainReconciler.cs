@@ -86,7 +86,7 @@ public sealed class NetworkChainReconciler(IKubernetesApi api, KnownPods pods, N
         ImmutableArray<(Ovn4nfvObject Object, NetworkChain? Chain, ChainPlan? Plan, string? Fault)> chains, CancellationToken cancellationToken)
     {
         var transits = new List<(NetworkName Network, TransitPod Transit, ObjectRef Object)>();
-        var uses = new Dictionary<AttachmentId, (ServiceChainConfig Config, ObjectRef Object)>();
+        var configs = new Dictionary<AttachmentId, (ServiceChainConfig Config, ObjectRef Object)>();
         foreach (var (stored, chain, plan, _) in chains)
         {
             if (plan is null)
@@ -100,7 +100,7 @@ public sealed class NetworkChainReconciler(IKubernetesApi api, KnownPods pods, N
                 var hopRoutes = plan.RoutesOf(i);
                 foreach (var network in plan.Networks[i].Concat(plan.Networks[i + 1]).Where(_ => plan.Hops[i].Node == node))
                 {
-                    AddUse(PortsOf(plan.Hops[i].Namespace, plan.Hops[i].Name, network.Name),
+                    AddConfig(PortsOf(plan.Hops[i].Namespace, plan.Hops[i].Name, network.Name),
                         new ServiceChainConfig([.. hopRoutes[network.Name]], Forwards: true), cause);
                 }
             }
@@ -123,10 +123,10 @@ public sealed class NetworkChainReconciler(IKubernetesApi api, KnownPods pods, N
         }
         foreach (var (attachment, port) in projection.State.Ports.Where(p => p.Value.Stage == PortStage.Ready).ToArray())
         {
-            var (use, cause) = uses.GetValueOrDefault(attachment, (ServiceChainConfig.None, null!));
-            if ((port.Request!.Chains ?? ServiceChainConfig.None) != use)
+            var (config, cause) = configs.GetValueOrDefault(attachment, (ServiceChainConfig.None, null!));
+            if ((port.Request!.Chains ?? ServiceChainConfig.None) != config)
             {
-                await host.AskAsync(Port.Id(attachment), new Port.Command.SetChainConfig(port.Attempt, use),
+                await host.AskAsync(Port.Id(attachment), new Port.Command.SetChainConfig(port.Attempt, config),
                     new AskContext(CorrelationId.None, AskTimeout, null, cause));
             }
         }
@@ -137,19 +137,20 @@ public sealed class NetworkChainReconciler(IKubernetesApi api, KnownPods pods, N
             foreach (var pod in (pods.All ?? []).Where(p => p is { HasPodNetwork: true, PolicyInfo: not null } && ends.Any(e => SelectsPod(e, p.PolicyInfo))))
             {
                 if (networks.FirstOrDefault(n => PortsOf(pod.Namespace, pod.Name, n.Name).Any()) is { } attached)
-                    AddUse(PortsOf(pod.Namespace, pod.Name, attached.Name), new ServiceChainConfig(plan.EntryRoutes(attached, isLeft), Forwards: false), cause);
+                    AddConfig(
+                        PortsOf(pod.Namespace, pod.Name, attached.Name), new ServiceChainConfig(plan.EntryRoutes(attached, isLeft), Forwards: false), cause);
                 else
                     yield return $"pod {pod.Namespace}/{pod.Name} can't use the chain without an interface on {string.Join(" or ", networks.Select(n => n.Name))}";
             }
         }
 
-        void AddUse(IEnumerable<AttachmentId> attachments, ServiceChainConfig use, ObjectRef cause)
+        void AddConfig(IEnumerable<AttachmentId> attachments, ServiceChainConfig config, ObjectRef cause)
         {
             foreach (var attachment in attachments)
             {
-                var (other, first) = uses.GetValueOrDefault(attachment, (ServiceChainConfig.None, cause));
-                uses[attachment] =
-                    (new ServiceChainConfig([.. other.Routes.Union(use.Routes).OrderBy(r => r.Destination)], other.Forwards || use.Forwards), first);
+                var (other, first) = configs.GetValueOrDefault(attachment, (ServiceChainConfig.None, cause));
+                configs[attachment] =
+                    (new ServiceChainConfig([.. other.Routes.Union(config.Routes).OrderBy(r => r.Destination)], other.Forwards || config.Forwards), first);
             }
         }
     }
@@ -176,11 +177,11 @@ public sealed class NetworkChainReconciler(IKubernetesApi api, KnownPods pods, N
 
     private async Task SetRoutesAsync(CancellationToken cancellationToken)
     {
-        var used = projection.State.Ports.Where(p => p.Value is { Stage: PortStage.Ready, IsOrphaned: false, Request.Chains: not null })
+        var chainedPods = projection.State.Ports.Where(p => p.Value is { Stage: PortStage.Ready, IsOrphaned: false, Request.Chains: not null })
             .GroupBy(p => p.Key.Container).ToArray();
         foreach (var gone in _routeErrors.Keys.Where(a => !projection.State.Ports.ContainsKey(a)).ToArray())
             _routeErrors.Remove(gone);
-        foreach (var pod in used)
+        foreach (var pod in chainedPods)
         {
             var (first, request) = (pod.First().Key, pod.First().Value.Request!);
             var (interfaces, bypassCidrs) = (pod.ToImmutableSortedDictionary(p => p.Key.IfName, p => p.Value.Request!.Chains!), settings().ClusterDestinations);

@@ -210,7 +210,7 @@ public sealed class ProviderNetworks : IAgentPart
         foreach (var joined in _projection.State.Networks.Values)
         {
             var uplink = UplinkOf(joined.Vni);
-            if (joined.Uplink == uplink || _projection.State.DoubtfulNetworks.Contains(joined.Network))
+            if (joined.Uplink == uplink || _projection.State.UnconfirmedNetworks.Contains(joined.Network))
                 continue;
             await _host.AskAsync(
                 NodeNetworks.Id(_node), new NodeNetworks.Command.SetUplink(joined.Network, uplink), new AskContext(CorrelationId.None, AskTimeout));

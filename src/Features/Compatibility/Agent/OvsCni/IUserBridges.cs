@@ -42,8 +42,8 @@ public interface IUserBridges
     /// </remarks>
     Task UpdateMirrorsAsync(string database, MirrorChange change, CancellationToken cancellationToken);
 
-    /// <summary>Removes this node's ports for which <paramref name="isWanted"/> is false. Other ports are left alone.</summary>
-    Task PrunePortsAsync(string database, Predicate<AttachmentId> isWanted, CancellationToken cancellationToken);
+    /// <summary>Removes this node's ports for which <paramref name="shouldKeep"/> is false. Other ports are left alone.</summary>
+    Task PrunePortsAsync(string database, Predicate<AttachmentId> shouldKeep, CancellationToken cancellationToken);
 
     /// <summary>Removes the port that ovs-cni created for a container's interface.</summary>
     /// <param name="sandbox">
@@ -85,8 +85,8 @@ public sealed record PortOnBridge(string Name, Guid Uuid, PortVlans Vlans, Immut
 /// <param name="Output">The port that receives the mirrored packets; null if there is none.</param>
 public sealed record MirrorOnBridge(string Name, ImmutableSortedSet<string> Sources, ImmutableSortedSet<string> Destinations, string? Output)
 {
-    public bool HasRoles(string port, PortMirrorRole use) => use.Name == Name && (!use.Ingress || Sources.Contains(port))
-        && (!use.Egress || Destinations.Contains(port)) && (!use.Output || Output == port);
+    public bool HasRoles(string port, PortMirrorRole role) => role.Name == Name && (!role.Ingress || Sources.Contains(port))
+        && (!role.Egress || Destinations.Contains(port)) && (!role.Output || Output == port);
 }
 
 /// <summary>A change to a port's roles in mirrors.</summary>

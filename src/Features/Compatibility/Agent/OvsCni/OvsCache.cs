@@ -31,8 +31,8 @@ public sealed class OvsCache(string folder, ILogger<OvsCache> log)
     public Task WriteAsync(AttachmentId attachment, CniConfiguration configuration, UserBridgePort port) => Task.Run(() => TryWrite(() =>
     {
         var netconf = JsonObject.Create(OvsFlatFile.ApplyDefaults(JsonElement.Parse(configuration.Raw.Span)))!;
-        netconf.Remove(CniProtocol.FlatFileKey);
-        netconf.Remove(CniProtocol.FlatFilePathKey);
+        netconf.Remove(CniProtocol.OvsCniDefaultsKey);
+        netconf.Remove(CniProtocol.OvsCniDefaultsPathKey);
         netconf.Remove("prevResult");
         netconf["bridge"] = port.Bridge;
         var cached = new JsonObject

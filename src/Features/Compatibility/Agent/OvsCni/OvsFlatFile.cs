@@ -21,10 +21,10 @@ internal static class OvsFlatFile
     /// <summary>The configuration with the file's values for keys that it lacks.</summary>
     public static JsonElement ApplyDefaults(JsonElement json)
     {
-        if (CniJson.Member(json, CniProtocol.FlatFileKey) is not { } member)
+        if (CniJson.Member(json, CniProtocol.OvsCniDefaultsKey) is not { } member)
             return json;
-        var text = CniJson.Text(member, CniProtocol.FlatFileKey);
-        var path = CniJson.String(json, CniProtocol.FlatFilePathKey) is { Length: > 0 } named ? named : "ovs.conf";
+        var text = CniJson.Text(member, CniProtocol.OvsCniDefaultsKey);
+        var path = CniJson.String(json, CniProtocol.OvsCniDefaultsPathKey) is { Length: > 0 } named ? named : "ovs.conf";
         JsonElement file;
         try
         {

@@ -114,8 +114,8 @@ internal sealed class OvsMirrorPlugin(
         if (await FindAsync(request, ManagedPort(attachment), cancellationToken) is not { } located)
             return CniErrors.UnknownContainer(attachment, request.Configuration.Network, request.Correlation);
         string[] missing =
-            [.. config.Roles.Where(use => !located.Bridge.Mirrors.Any(m => m.HasRoles(located.Port.Name, use)))
-                .Select(use => $"the port is not in mirror {use}")];
+            [.. config.Roles.Where(role => !located.Bridge.Mirrors.Any(m => m.HasRoles(located.Port.Name, role)))
+                .Select(role => $"the port is not in mirror {role}")];
         return missing.Length > 0 ? CniErrors.AttachmentDiffers(attachment, missing, request.Correlation) : null;
     }
 
@@ -148,10 +148,10 @@ internal sealed class OvsMirrorPlugin(
     }
 
     /// <summary>Journals the mirror roles that the calling plugin, producer or consumer, has assigned to the port.</summary>
-    private async Task<CniError?> RecordAsync(CniRequest request, PortState managed, ImmutableArray<PortMirrorRole> uses)
+    private async Task<CniError?> RecordAsync(CniRequest request, PortState managed, ImmutableArray<PortMirrorRole> roles)
     {
         var isConsumer = request.Configuration.Mirrors!.IsConsumer;
-        var reply = await host.AskPortAsync(request, new SetMirrors(managed.Attempt, [.. RolesOf(managed, !isConsumer), .. uses]), AskTimeout);
+        var reply = await host.AskPortAsync(request, new SetMirrors(managed.Attempt, [.. RolesOf(managed, !isConsumer), .. roles]), AskTimeout);
         return reply is AskResult.Replied ? null : CniErrors.TryAgainLater($"the mirrors can't be journalled: {reply}", request.Correlation);
     }
 

@@ -47,7 +47,7 @@ internal sealed class OvsPlugin(
         var (location, refusal) = await _locator.FindAsync(request, cancellationToken);
         if (location is null)
             return (null, refusal);
-        await RemoveBrokenAsync(location.Port.Database, cancellationToken);
+        await PruneStalePortsAsync(location.Port.Database, cancellationToken);
         // There is no interface to assign an address to. The userspace driver of the virtual function must know its address.
         if (location.Port.Function is { NetDevice: null })
             ipam = null;
@@ -62,7 +62,7 @@ internal sealed class OvsPlugin(
             var (leased, failure) = await LeaseAsync(desired, request, ipam!, addLock!, cancellationToken);
             if (leased is null)
                 return (null, failure);
-            if (CniOutcomes.MtuFault(leased, request) is { } mtuError)
+            if (CniOutcomes.ValidateMtu(leased, request) is { } mtuError)
             {
                 await ipam!.UndoAsync(cancellationToken);
                 return (null, mtuError);
@@ -223,7 +223,7 @@ internal sealed class OvsPlugin(
     }
 
     /// <summary>Removes ovs-cni's stale ports after a reboot; without ovs-cni, nothing else would. A failure does not fail the ADD.</summary>
-    private async Task RemoveBrokenAsync(string database, CancellationToken cancellationToken)
+    private async Task PruneStalePortsAsync(string database, CancellationToken cancellationToken)
     {
         try
         {

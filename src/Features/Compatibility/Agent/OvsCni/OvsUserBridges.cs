@@ -105,14 +105,14 @@ public sealed class OvsUserBridges(string defaultEndpoint, NodeName node, TimePr
         }, cancellationToken);
     }
 
-    public Task PrunePortsAsync(string database, Predicate<AttachmentId> isWanted, CancellationToken cancellationToken) =>
+    public Task PrunePortsAsync(string database, Predicate<AttachmentId> shouldKeep, CancellationToken cancellationToken) =>
         RunLockedAsync(database, "remove ports", async (db, watched) =>
         {
             var view = db.View;
             foreach (var port in view.Ports.Values.Where(p => p.ExternalIds.GetValueOrDefault(ExternalIds.Node) == node.Value))
             {
                 if (AttachmentId.TryParse(port.ExternalIds.GetValueOrDefault(ExternalIds.Attachment), CultureInfo.InvariantCulture, out var attachment)
-                    && !isWanted(attachment))
+                    && !shouldKeep(attachment))
                 {
                     await RemoveAsync(db, view, port, cancellationToken);
                     watched.Ports = watched.Ports.Remove(port.Name);
@@ -172,21 +172,21 @@ public sealed class OvsUserBridges(string defaultEndpoint, NodeName node, TimePr
     }
 
     private async Task AddToMirrorsAsync(
-        OpenVSwitchDatabase db, string bridge, string port, ImmutableArray<PortMirrorRole> uses, CancellationToken cancellationToken)
+        OpenVSwitchDatabase db, string bridge, string port, ImmutableArray<PortMirrorRole> roles, CancellationToken cancellationToken)
     {
         var view = db.View;
         if (view.Bridges.TryGetValue(bridge, out var bridgeRow) && view.Ports.TryGetValue(port, out var row))
-            await CommitIfAnyAsync(db, _mirrors.AddPort(view, bridgeRow, row.Uuid, uses), cancellationToken);
+            await CommitIfAnyAsync(db, _mirrors.AddPort(view, bridgeRow, row.Uuid, roles), cancellationToken);
     }
 
     /// <summary>Removes a port from a mirror. A mirror created by ovs-cni or Fabric is deleted with its last port.</summary>
     private static async Task RemoveFromMirrorAsync(
         OpenVSwitchDatabase db, BridgeRow bridge, MirrorRow mirror, Guid port, bool? isConsumer, CancellationToken cancellationToken)
     {
-        var leave = PortMirrors.RemovePort(mirror, port, isConsumer);
+        var removal = PortMirrors.RemovePort(mirror, port, isConsumer);
         if (!PortMirrors.HasOvsCniOwner(mirror) || !PortMirrors.IsLastPort(mirror, port, isConsumer)
-            || !await TryRemoveAsync(db, leave.With(PortMirrors.RemoveEmpty(bridge, mirror)), cancellationToken))
-            await db.CommitAsync(leave, cancellationToken);
+            || !await TryRemoveAsync(db, removal.With(PortMirrors.RemoveEmpty(bridge, mirror)), cancellationToken))
+            await db.CommitAsync(removal, cancellationToken);
     }
 
     private static async Task PruneMirrorsAsync(OpenVSwitchDatabase db, Predicate<MirrorRow> filter, CancellationToken cancellationToken)

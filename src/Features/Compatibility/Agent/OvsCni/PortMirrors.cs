@@ -18,10 +18,10 @@ internal sealed class PortMirrors(NodeName node)
     private static readonly string[] s_portColumns = [Sources, Destinations, Output];
 
     /// <summary>Adds a port to mirrors of its bridge. A missing mirror is created; a mirror that has another output port keeps it.</summary>
-    public OvsdbTransaction AddPort(OpenVSwitchView view, BridgeRow bridge, Guid port, IEnumerable<PortMirrorRole> uses)
+    public OvsdbTransaction AddPort(OpenVSwitchView view, BridgeRow bridge, Guid port, IEnumerable<PortMirrorRole> portRoles)
     {
         var transaction = OvsdbTransaction.Empty;
-        foreach (var roles in uses.GroupBy(u => u.Name, StringComparer.Ordinal))
+        foreach (var roles in portRoles.GroupBy(u => u.Name, StringComparer.Ordinal))
         {
             var row = ListMirrors(view, bridge).Where(m => m.Name == roles.Key).OrderByDescending(HasOvsCniOwner).FirstOrDefault();
             var columns = roles.SelectMany(ColumnsOf).Distinct().Where(c => c != Output || row?.Output is null).ToArray();
@@ -67,13 +67,13 @@ internal sealed class PortMirrors(NodeName node)
         new(OvsCniIds.Owner, OvsCniIds.OwnerValue),
     ]));
 
-    private static IEnumerable<string> ColumnsOf(PortMirrorRole use)
+    private static IEnumerable<string> ColumnsOf(PortMirrorRole role)
     {
-        if (use.Ingress)
+        if (role.Ingress)
             yield return Sources;
-        if (use.Egress)
+        if (role.Egress)
             yield return Destinations;
-        if (use.Output)
+        if (role.Output)
             yield return Output;
     }
 }

@@ -9,7 +9,7 @@ namespace Fabric.Compatibility.Agent;
 /// <summary>Attaches pods to user-managed Open vSwitch bridges, and detaches them.</summary>
 /// <remarks>Lives on the event loop. Every call may be repeated, and may find its work partly done after a crash.</remarks>
 public sealed class UserBridgeDriver(
-    IKernel kernel, AttachmentSteps plumbing, PodLinkQueue links, IUserBridges bridges, UserPortPolicies policies, NodeProjection projection,
+    IKernel kernel, AttachmentSteps steps, PodLinkQueue links, IUserBridges bridges, UserPortPolicies policies, NodeProjection projection,
     Sandboxes sandboxes, TimeProvider time) : IPortDriver
 {
     /// <summary>The attach calls in progress.</summary>
@@ -28,13 +28,13 @@ public sealed class UserBridgeDriver(
         _attaching[call.Attachment] = (deadline, ended.Task);
         try
         {
-            await plumbing.CreateAsync(request, call.Attachment, call.Attempt, async (link, beginStep) =>
+            await steps.CreateAsync(request, call.Attachment, call.Attempt, async (link, beginStep) =>
             {
                 beginStep("policies");
                 await policies.ApplyAsync(link.Port, link.Sandbox, token);
                 beginStep("port");
                 var desired = UserBridgeReconciler.DesiredPortOf(link.Port);
-                if (await bridges.EnsurePortsAsync(desired.Port.Database, () => IsWanted(call) ? [desired] : [], token) is [{ Fault: { } fault }])
+                if (await bridges.EnsurePortsAsync(desired.Port.Database, () => IsDesired(call) ? [desired] : [], token) is [{ Fault: { } fault }])
                     throw new SwitchException("add the port", fault, isTransient: false);
                 var opened = await WhenUpAsync(desired, token);
                 var forwardingAt = time.GetUtcNow();
@@ -64,12 +64,12 @@ public sealed class UserBridgeDriver(
         return attaching.Ended;
     }
 
-    private bool IsWanted(DriverCall.JoinBridge call) =>
+    private bool IsDesired(DriverCall.JoinBridge call) =>
         projection.State.Ports.TryGetValue(call.Attachment, out var port) && port.Attempt == call.Attempt && port.IsDesired;
 
     private async Task<UserPort> WhenUpAsync(DesiredUserPort desired, CancellationToken cancellationToken)
     {
-        using var timeout = new CancellationTokenSource(TimeSpan.FromMilliseconds(desired.Port.UpWithinMs), time);
+        using var timeout = new CancellationTokenSource(TimeSpan.FromMilliseconds(desired.Port.LinkUpTimeoutMs), time);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
         try
         {
@@ -77,7 +77,7 @@ public sealed class UserBridgeDriver(
         }
         catch (OperationCanceledException e) when (!cancellationToken.IsCancellationRequested)
         {
-            throw new SwitchException("open the port", $"the link of {desired.Name} did not come up in Open vSwitch within {desired.Port.UpWithinMs} ms; "
+            throw new SwitchException("open the port", $"the link of {desired.Name} did not come up in Open vSwitch within {desired.Port.LinkUpTimeoutMs} ms; "
                 + "is ovs-vswitchd running? link_state_check_retries and link_state_check_interval give it more time", isTransient: false, e);
         }
     }
@@ -91,7 +91,7 @@ public sealed class UserBridgeDriver(
         using var sandbox = projection.State.Ports.GetValueOrDefault(call.Attachment)?.Request is { } requested
             ? sandboxes.Acquire(call.Attachment, requested.Sandbox)
             : null;
-        await plumbing.RemoveAsync(request, call.Attachment, call.Attempt, async (port, beginStep, token) =>
+        await steps.RemoveAsync(request, call.Attachment, call.Attempt, async (port, beginStep, token) =>
         {
             beginStep("namespace");
             await CancelAttachAsync(call.Attachment).WaitAsync(token);

@@ -51,12 +51,12 @@ public sealed class UserPortPolicies : IAgentPart
 
     public async Task RunAsync(CancellationToken cancellationToken)
     {
-        var renewed = _time.GetTimestamp();
+        var resyncedAt = _time.GetTimestamp();
         while (true)
         {
-            var isRenewalDue = _time.GetElapsedTime(renewed) >= ResyncInterval;
-            if (isRenewalDue)
-                renewed = _time.GetTimestamp();
+            var isResyncDue = _time.GetElapsedTime(resyncedAt) >= ResyncInterval;
+            if (isResyncDue)
+                resyncedAt = _time.GetTimestamp();
             var ports = _projection.State.Ports;
             foreach (var detached in _applied.Keys.Where(a => !ports.ContainsKey(a)).ToList())
                 _applied.Remove(detached);
@@ -67,25 +67,25 @@ public sealed class UserPortPolicies : IAgentPart
                 if (_projection.State.Ports.GetValueOrDefault(attachment)
                     is not { Stage: PortStage.Ready, IsOrphaned: false, Request.UserBridge: not null } port)
                     continue;
-                _inProgress = (attachment, ReconcileAsync(port, isRenewalDue, cancellationToken));
+                _inProgress = (attachment, ReconcileAsync(port, isResyncDue, cancellationToken));
                 await _inProgress.Work;
             }
             await _wake.WaitAsync(ResyncInterval, _time, cancellationToken);
         }
     }
 
-    private async Task ReconcileAsync(PortState port, bool renew, CancellationToken cancellationToken)
+    private async Task ReconcileAsync(PortState port, bool reapply, CancellationToken cancellationToken)
     {
         var request = port.Request!;
         var state = _projection.State.Policies;
         var applied = _applied.GetValueOrDefault(request.Attachment);
         var policies = PoliciesOf(port, state);
-        renew &= policies is not null;
+        reapply &= policies is not null;
         // Pods come and go more often than policies change.
-        if (ReferenceEquals(applied.Policies, state) && !renew)
+        if (ReferenceEquals(applied.Policies, state) && !reapply)
             return;
         var rules = PodRuleset.Render(request.Attachment.IfName, policies, state);
-        if (applied.Rules == rules && !renew)
+        if (applied.Rules == rules && !reapply)
         {
             _applied[request.Attachment] = (state, rules);
             return;

@@ -14,7 +14,7 @@ internal sealed class DnsFlowSource(bool recordsAll) : IFlowSource
     /// <summary>The flow owner's kind. It sorts after that of ports, so the description of a flow change names a new pod first.</summary>
     private const string OwnerKind = "resolver";
 
-    private static readonly PersistenceId s_bridge = new(OwnerKind, "bridge");
+    private static readonly PersistenceId s_bridgeOwner = new(OwnerKind, "bridge");
 
     private readonly Dictionary<AttachmentId, WatchedPod> _planned = [];
     private (NodeState State, ImmutableArray<WatchedPod> Pods) _watched = (NodeState.Initial, []);
@@ -53,7 +53,7 @@ internal sealed class DnsFlowSource(bool recordsAll) : IFlowSource
             plan = plan.SetItem(OwnerOf(pod.Attachment), [.. DnsFlows.ForPod(_network!, pod, _hasMeters).Select(PlannedFlow.Of)]);
         }
 
-        return pods.IsEmpty || _bridgeFlows.IsEmpty ? plan.Remove(s_bridge) : plan.SetItem(s_bridge, _bridgeFlows);
+        return pods.IsEmpty || _bridgeFlows.IsEmpty ? plan.Remove(s_bridgeOwner) : plan.SetItem(s_bridgeOwner, _bridgeFlows);
     }
 
     public IEnumerable<Meter> MetersOf(NodeState state) => GetWatchedPods(state) is { IsEmpty: false } pods ? pods.SelectMany(DnsFlows.MetersOf) : [];

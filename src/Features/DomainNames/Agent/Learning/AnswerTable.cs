@@ -19,7 +19,7 @@ internal sealed class AnswerTable(int maxNames, int maxAddresses, Action<DnsAnsw
     private readonly Dictionary<IpAddress, List<Entry>> _byAddress = [];
     private readonly Dictionary<string, int> _names = new(StringComparer.Ordinal);
     private readonly LinkedList<Entry>[] _ranks = [[], [], [], [], []];
-    private readonly SortedSet<Entry> _due = new(Comparer<Entry>.Create((one, other) => (one.Due, one.Number).CompareTo((other.Due, other.Number))));
+    private readonly SortedSet<Entry> _byDeadline = new(Comparer<Entry>.Create((one, other) => (one.Due, one.Number).CompareTo((other.Due, other.Number))));
     private long _lastNumber;
 
     private enum Rank
@@ -128,7 +128,7 @@ internal sealed class AnswerTable(int maxNames, int maxAddresses, Action<DnsAnsw
     /// <summary>Reports the answers that were renewed or have expired since they were last reported, and forgets old ones.</summary>
     public void Expire(DateTimeOffset now, int limit)
     {
-        for (; limit > 0 && _due.Min is { } entry && entry.Due <= now; limit--)
+        for (; limit > 0 && _byDeadline.Min is { } entry && entry.Due <= now; limit--)
         {
             if (DeadlineOf(entry) <= now && entry.Answer.Status != DnsAnswerStatus.Valid)
             {
@@ -146,7 +146,7 @@ internal sealed class AnswerTable(int maxNames, int maxAddresses, Action<DnsAnsw
         }
     }
 
-    public bool IsDue(DateTimeOffset now) => _due.Min?.Due <= now;
+    public bool IsDue(DateTimeOffset now) => _byDeadline.Min?.Due <= now;
 
     private DateTimeOffset DeadlineOf(Entry entry) => entry.Answer.Status == DnsAnswerStatus.Valid ? entry.Answer.Expires
         : new[] { entry.Answer.Expires + ExpiredRetention, entry.ConnectedAt + ExpiredRetention, RetainUntil }.Max();
@@ -175,9 +175,9 @@ internal sealed class AnswerTable(int maxNames, int maxAddresses, Action<DnsAnsw
 
     private void Report(Entry entry)
     {
-        _due.Remove(entry);
+        _byDeadline.Remove(entry);
         (entry.Due, entry.ReportedTtlSeconds) = (DeadlineOf(entry), entry.Answer.TtlSeconds);
-        _due.Add(entry);
+        _byDeadline.Add(entry);
         changed(entry.Answer, AnswerChange.Set);
     }
 
@@ -185,7 +185,7 @@ internal sealed class AnswerTable(int maxNames, int maxAddresses, Action<DnsAnsw
     {
         var answer = entry.Answer;
         _entries.Remove(answer.Key);
-        _due.Remove(entry);
+        _byDeadline.Remove(entry);
         entry.Node.List!.Remove(entry.Node);
         if (--_names[answer.Name] == 0)
             _names.Remove(answer.Name);

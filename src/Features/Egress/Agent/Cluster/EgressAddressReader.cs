@@ -26,7 +26,7 @@ internal static class EgressAddressReader
         try
         {
             requested = ParseAddresses(spec.Addresses ?? []);
-            pods = Pods(spec);
+            pods = FormatPodSelector(spec);
         }
         catch (FormatException e)
         {
@@ -38,7 +38,7 @@ internal static class EgressAddressReader
             HasFabricClass = true,
             RequestedAddresses = requested,
             Fault = fault,
-            Families = requested.IsEmpty ? [.. clusterCidrs.Select(c => c.Cidr.IsV6).Distinct().Order()] : [.. requested.Select(w => w.IsV6)],
+            Families = requested.IsEmpty ? [.. clusterCidrs.Select(c => c.Cidr.IsV6).Distinct().Order()] : [.. requested.Select(a => a.IsV6)],
         };
     }
 
@@ -57,7 +57,7 @@ internal static class EgressAddressReader
     }
 
     /// <summary>Formats the selectors like a policy's pod set, because the nodes use the same parser.</summary>
-    private static string Pods(EgressAddressSpec spec)
+    private static string FormatPodSelector(EgressAddressSpec spec)
     {
         var namespaces = SelectorText.Write(spec.NamespaceSelector
             ?? throw new FormatException("spec.namespaceSelector is missing: write {} for the pods of all namespaces"), "spec.namespaceSelector");

@@ -19,7 +19,7 @@ public sealed class EgressClaimSource(LeaderTerm term, IKubernetesApi api, ILogg
     private readonly QuarantineTimer<EgressNumber, Egresses.NumberQuarantine> _quarantine = new(term.Time);
 
     public IEnumerable<ClaimObject> Objects => _objects.Objects.Values.Select(e => new ClaimObject(Read(e), EgressAddressObject.Resource.ApiVersion,
-        (answer, all) => EgressStatus.BuildPatch(e, answer, all, term.Time.GetUtcNow()),
+        (status, all) => EgressStatus.BuildPatch(e, status, all, term.Time.GetUtcNow()),
         (patch, token) => api.PatchAsync(EgressAddressObject.Resource, null, e.Metadata.Name!, patch, "status", token)));
 
     public ImmutableArray<AddressClaim>? Claims(IReadOnlyList<AddressPoolObject> pools) => !_objects.HasSynced ? null

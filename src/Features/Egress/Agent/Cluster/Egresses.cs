@@ -105,13 +105,13 @@ public sealed class Egresses : IReplicatedEntity<Egresses.State>
             return Refuse(EgressLayout.ReplyKey);
         if (state.Find(set.Uid) is { } existing)
         {
-            return set.UsedVnis.Contains(existing.Number.Key) ? Refuse(existing.Number.Key)
+            return set.UsedVnis.Contains(existing.Number.TunnelKey) ? Refuse(existing.Number.TunnelKey)
                 : Done(existing.Name == set.Name && existing.Pods == set.Pods ? [] : [existing with { Name = set.Name, Pods = set.Pods }]);
         }
         for (var next = EgressNumber.Min; next <= EgressNumber.Max; next++)
         {
             var number = new EgressNumber(next);
-            if (!state.Objects.ContainsKey(number) && !state.Quarantined.ContainsKey(number) && !set.UsedVnis.Contains(number.Key))
+            if (!state.Objects.ContainsKey(number) && !state.Quarantined.ContainsKey(number) && !set.UsedVnis.Contains(number.TunnelKey))
                 return Done([new EgressEvent.EgressSet(number, set.Name, set.Uid, set.Pods, at)]);
         }
         return Decision.Reject(RejectionCode.PoolExhausted, string.Create(CultureInfo.InvariantCulture,

@@ -19,13 +19,13 @@ public static class EgressFlows
 {
     /// <summary>The flows that all egress objects share. Deterministic: equal input gives equal flows in equal order.</summary>
     /// <param name="exempt">Destinations that pods reach through their own host, without an egress IP: Services, nodes, and non-masqueraded CIDRs.</param>
-    public static ImmutableArray<Flow> SharedFlows(NetworkParameters network, IEnumerable<Cidr> exempt, ulong causeSet)
+    public static ImmutableArray<Flow> SharedFlows(NetworkParameters network, IEnumerable<Cidr> exempt, ulong ownerId)
     {
         ArgumentNullException.ThrowIfNull(network);
         ArgumentNullException.ThrowIfNull(exempt);
         if (network.Gateway is not { } gateway)
             return [];
-        var cookie = new Cookie(EgressFeature.FlowKind, causeSet);
+        var cookie = new Cookie(EgressFeature.FlowKind, ownerId);
         var flows = ImmutableArray.CreateBuilder<Flow>();
         // A peer may send replies with any source address, so packets that are not replies are dropped.
         Add(PipelineTable.ConntrackState, EgressPriority.ConntrackState.NotReply,
@@ -83,7 +83,7 @@ public static class EgressFlows
 
     /// <summary>The flows that make a local pod's traffic leave the cluster only through its egress object.</summary>
     /// <param name="number">Null: it is not known yet whether an object selects the pod, so its egress traffic is dropped.</param>
-    public static IEnumerable<Flow> ForPod(NetworkParameters network, PodEndpoint pod, EgressNumber? number, ulong causeSet)
+    public static IEnumerable<Flow> ForPod(NetworkParameters network, PodEndpoint pod, EgressNumber? number, ulong ownerId)
     {
         ArgumentNullException.ThrowIfNull(network);
         ArgumentNullException.ThrowIfNull(pod);
@@ -91,33 +91,33 @@ public static class EgressFlows
             ? [FlowAction.Load(EgressLayout.Number, egress.Value), FlowAction.Resubmit((byte)EgressLayout.RedirectTable),
                 Goto(EgressLayout.AddressTable)]
             : ActionList.Drop;
-        return pod.Addresses.Select(address => Flow(new Cookie(EgressFeature.FlowKind, causeSet), PipelineTable.Forward, EgressPriority.Forward.FromPod,
+        return pod.Addresses.Select(address => Flow(new Cookie(EgressFeature.FlowKind, ownerId), PipelineTable.Forward, EgressPriority.Forward.FromPod,
             Match.Any.FromSource(PacketSource.Pod).InNetwork(network).From(address), [.. actions]));
     }
 
     /// <summary>The flow for an egress IP that this node holds. It sends packets to the host, which identifies the object by the source MAC.</summary>
-    public static Flow ForLocalIp(NetworkParameters network, EgressNumber number, bool v6, ulong causeSet)
+    public static Flow ForLocalIp(NetworkParameters network, EgressNumber number, bool v6, ulong ownerId)
     {
         ArgumentNullException.ThrowIfNull(network);
         var gateway = network.Gateway!;
-        return ExitFlow(MatchEgress(number, v6), causeSet,
+        return EgressIpFlow(MatchEgress(number, v6), ownerId,
             FlowAction.SetField(OxmField.EthSrc, EgressLayout.MacOf(number).Bits), FlowAction.SetField(OxmField.EthDst, gateway.Mac.Bits),
             FlowAction.Load(RegisterLayout.OutPort, gateway.Port.Value), Goto(AfterForward));
     }
 
     /// <summary>The flow for an egress IP that a peer holds. Packets from peers are not forwarded, because their sender's state is stale.</summary>
     /// <param name="peer">Null: no node holds the address, or that node is unreachable. The pods' egress traffic is dropped.</param>
-    public static Flow ForRemoteIp(NetworkParameters network, EgressNumber number, bool v6, Peer? peer, ulong causeSet)
+    public static Flow ForRemoteIp(NetworkParameters network, EgressNumber number, bool v6, Peer? peer, ulong ownerId)
     {
         ArgumentNullException.ThrowIfNull(network);
         return peer is not null && PeerFlows.VtepPairs(network, peer) is [var vteps, ..]
-            ? ExitFlow(MatchEgress(number, v6).FromSource(PacketSource.Pod), causeSet,
-                [.. PeerFlows.ToTunnel(network, [FlowAction.SetField(OxmField.TunId, number.Key.Value), .. PeerFlows.SetEndpoints(network, vteps)])])
-            : ExitFlow(MatchEgress(number, v6), causeSet);
+            ? EgressIpFlow(MatchEgress(number, v6).FromSource(PacketSource.Pod), ownerId,
+                [.. PeerFlows.ToTunnel(network, [FlowAction.SetField(OxmField.TunId, number.TunnelKey.Value), .. PeerFlows.SetEndpoints(network, vteps)])])
+            : EgressIpFlow(MatchEgress(number, v6), ownerId);
     }
 
     private static IEnumerable<Match> TunnelMatches(NetworkParameters network, Peer peer) =>
-        PeerFlows.InboundVtepPair(network, peer).Select(pair => PeerFlows.MatchOuter(Match.Any.From(network.TunnelPort), pair.Vtep, pair.Own));
+        PeerFlows.InboundVtepPair(network, peer).Select(pair => PeerFlows.MatchOuter(Match.Any.From(network.TunnelPort), pair.Vtep, pair.LocalVtep));
 
     private static ActionList Accept(NetworkParameters network) =>
     [
@@ -127,8 +127,8 @@ public static class EgressFlows
 
     private static Match MatchEgress(EgressNumber number, bool v6) => Family(v6).Reg(EgressLayout.Number, number.Value);
 
-    private static Flow ExitFlow(Match match, ulong causeSet, params ReadOnlySpan<FlowAction> actions) =>
-        Flow(new Cookie(EgressFeature.FlowKind, causeSet), EgressLayout.AddressTable, EgressPriority.EgressAddress.Exit, match, actions);
+    private static Flow EgressIpFlow(Match match, ulong ownerId, params ReadOnlySpan<FlowAction> actions) =>
+        Flow(new Cookie(EgressFeature.FlowKind, ownerId), EgressLayout.AddressTable, EgressPriority.EgressAddress.EgressIp, match, actions);
 
     private static Match FromTunnel(Match match) => match.Reg(EgressLayout.IsFromTunnel, 1);
 }

@@ -9,7 +9,7 @@ namespace Fabric.Egress.Agent;
 /// <summary>Makes the host translate pods' packets to this node's egress IPs, and route them through the interfaces that hold those IPs.</summary>
 public sealed record EgressHostSetup(ImmutableSortedDictionary<EgressNumber, EgressPath> Paths, NodeName? Node) : IHostSetup
 {
-    public static IHostSetup Of(NodeState state) => new EgressHostSetup(state.Egress.Ways, state.Agent?.Node);
+    public static IHostSetup Of(NodeState state) => new EgressHostSetup(state.Egress.Paths, state.Agent?.Node);
 
     public NodeRulesetSpec AddRules(NodeRulesetSpec spec) =>
         Paths.IsEmpty ? spec : spec with { EgressMac = EgressLayout.BaseMac.ToString(), Egress = LocalEgressIps() };
@@ -25,8 +25,8 @@ public sealed record EgressHostSetup(ImmutableSortedDictionary<EgressNumber, Egr
     private NodeEgress[] LocalEgressIps() =>
     [
         .. from path in Paths.Values
-           from exit in path.Exits
-           where exit.Node is { } owner && owner == Node
-           select new NodeEgress(path.Number.Value, exit.Address.ToNet()),
+           from egressIp in path.EgressIps
+           where egressIp.Node is { } owner && owner == Node
+           select new NodeEgress(path.Number.Value, egressIp.Address.ToIPAddress()),
     ];
 }

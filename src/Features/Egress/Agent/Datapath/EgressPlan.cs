@@ -27,7 +27,7 @@ public sealed class EgressPlan(ImmutableArray<Cidr> notMasqueraded) : IFlowSourc
     private PrefixPlan<bool>? _prefixes;
 
     public static CauseRule Causes { get; } =
-        new(EgressChanged.StreamKind, [EgressPath.OwnerKind, PodKind], (e, _) => e is EgressChanged change ? change.Ways.Select(w => w.Owner) : []);
+        new(EgressChanged.StreamKind, [EgressPath.OwnerKind, PodKind], (e, _) => e is EgressChanged change ? change.Paths.Select(p => p.Owner) : []);
 
     public void Start(NodeState state, NetworkParameters network, bool hasMeters)
     {
@@ -80,13 +80,13 @@ public sealed class EgressPlan(ImmutableArray<Cidr> notMasqueraded) : IFlowSourc
         Put(plan, EgressChanged.Stream(self),
             [.. EgressFlows.SharedFlows(network, exempt, OwnerIdOf(EgressChanged.Stream(self))),
                 .. peers.Values.SelectMany(p => EgressFlows.ForPeer(network, p))]);
-        foreach (var path in state.Egress.Ways.Values)
-            Put(plan, path.Owner, [.. s_families.Where(v6 => bridge.PodCidrs.Any(b => b.IsV6 == v6)).Select(v6 => ExitFlow(path, v6))]);
-        var gone = _owners.Where(o => o.Kind == EgressPath.OwnerKind).Except(state.Egress.Ways.Values.Select(w => w.Owner)).ToList();
+        foreach (var path in state.Egress.Paths.Values)
+            Put(plan, path.Owner, [.. s_families.Where(v6 => bridge.PodCidrs.Any(b => b.IsV6 == v6)).Select(v6 => EgressIpFlow(path, v6))]);
+        var gone = _owners.Where(o => o.Kind == EgressPath.OwnerKind).Except(state.Egress.Paths.Values.Select(p => p.Owner)).ToList();
         plan.RemoveRange(gone);
         _owners.ExceptWith(gone);
 
-        Flow ExitFlow(EgressPath path, bool v6) => path.EgressIpOf(v6)?.Node is { } owner && owner == self
+        Flow EgressIpFlow(EgressPath path, bool v6) => path.EgressIpOf(v6)?.Node is { } owner && owner == self
             ? EgressFlows.ForLocalIp(network, path.Number, v6, OwnerIdOf(path.Owner))
             : EgressFlows.ForRemoteIp(
                 network, path.Number, v6, path.EgressIpOf(v6)?.Node is { } node ? peers.GetValueOrDefault(node) : null, OwnerIdOf(path.Owner));
@@ -99,7 +99,7 @@ public sealed class EgressPlan(ImmutableArray<Cidr> notMasqueraded) : IFlowSourc
             if (port is not { IsDesired: true, Request: { Virtual: null, UserBridge: null, Pod: { } pod } request })
                 continue;
             var podEgress = state.Egress.FindPod(pod);
-            var path = podEgress?.Number is { } number ? state.Egress.Ways.GetValueOrDefault(number) : null;
+            var path = podEgress?.Number is { } number ? state.Egress.Paths.GetValueOrDefault(number) : null;
             if (_pods.GetValueOrDefault(attachment) is { } before && ReferenceEquals(before.Request, request)
                 && (before.Egress, before.PathOwner) == (podEgress, path?.Owner))
                 continue;

@@ -34,7 +34,7 @@ internal static class EgressPriority
     public static class EgressAddress
     {
         public const ushort Redirected = 200;
-        public const ushort Exit = 100;
+        public const ushort EgressIp = 100;
     }
 
     public static class Commit
@@ -52,7 +52,7 @@ internal static class EgressPriority
         .Priorities(PipelineTable.ConntrackState, ConntrackState.NotReply)
         .Priorities(PipelineTable.Forward, Forward.PeerToCluster, Forward.FromPeer, Forward.Exempt, Forward.FromPod)
         .Priorities(EgressLayout.RedirectTable, EgressRedirect.Learned)
-        .Priorities(EgressLayout.AddressTable, EgressAddress.Redirected, EgressAddress.Exit)
+        .Priorities(EgressLayout.AddressTable, EgressAddress.Redirected, EgressAddress.EgressIp)
         .Priorities(PipelineTable.Commit, Commit.FromPeer)
         // These flows match the reserved tunnel keys, which no network has.
         .SharedPriority(PipelineTable.Classifier, FlowPriority.Classifier.KnownSource, otherOwner: CoreReservations.Owner)

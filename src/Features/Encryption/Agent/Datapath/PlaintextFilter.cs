@@ -73,7 +73,7 @@ internal sealed partial class PlaintextFilter(WireGuardSettings settings)
     {
         var (icmp, address, protocol, port) = vtep.IsV6 ? ("icmpv6", 256, 112, 400) : ("icmp", 192, 136, 240);
         return $"{icmp} type {{ destination-unreachable, time-exceeded, parameter-problem }} "
-            + $"@th,{address},{vtep.Width} 0x{Convert.ToHexStringLower(vtep.ToNet().GetAddressBytes())} @th,{protocol},8 {settings.OverlayProtocol}"
+            + $"@th,{address},{vtep.Width} 0x{Convert.ToHexStringLower(vtep.ToIPAddress().GetAddressBytes())} @th,{protocol},8 {settings.OverlayProtocol}"
             + (settings.OverlayPort == 0 ? "" : $" @th,{port},16 {settings.OverlayPort}");
     }
 

@@ -31,7 +31,7 @@ internal sealed class PlaintextFlows(bool wantsStrictMode) : IFlowSource
         return _isStrict ? plan.SetItem(owner, [.. BuildFlows(_network!, FlowPlan.OwnerIdOf(owner)).Select(PlannedFlow.Of)]) : plan.Remove(owner);
     }
 
-    private IEnumerable<Flow> BuildFlows(NetworkParameters network, ulong causeSet)
+    private IEnumerable<Flow> BuildFlows(NetworkParameters network, ulong ownerId)
     {
         var (gateway, unmarked) = (network.Gateway!, Match.Any.PktMark(0, DecryptedMark.Bit));
         // The host routes unencapsulated packets from the underlay to the gateway port. Those that it only hands back to the bridge keep their mark.
@@ -40,6 +40,6 @@ internal sealed class PlaintextFlows(bool wantsStrictMode) : IFlowSource
             from remotePods in CidrSets.Subtract(cluster, gateway.PodCidrs.Concat(_prefixes).Where(cluster.Contains))
             select unmarked.From(gateway.Port).From(remotePods);
         return routed.Prepend(unmarked.From(network.TunnelPort))
-            .Select(match => Flow(new Cookie(EncryptionFeature.FlowKind, causeSet), PipelineTable.Classifier, EncryptionPriority.Classifier.Plaintext, match));
+            .Select(match => Flow(new Cookie(EncryptionFeature.FlowKind, ownerId), PipelineTable.Classifier, EncryptionPriority.Classifier.Plaintext, match));
     }
 }

@@ -92,14 +92,14 @@ internal sealed class WireGuardDevices(RouteNetlink host, WireGuardSettings sett
     /// <summary>The change that a peer needs, or null. The endpoint's address is ignored, because WireGuard updates it from received packets.</summary>
     private static WireGuardPeerChange? Difference(PeerSession session, WireGuardPeer? peer)
     {
-        ImmutableArray<IPNetwork> allowed = [.. session.Vteps.Select(vtep => new IPNetwork(vtep.ToNet(), vtep.Width))];
+        ImmutableArray<IPNetwork> allowed = [.. session.Vteps.Select(vtep => new IPNetwork(vtep.ToIPAddress(), vtep.Width))];
         var keepalive = session.HasKeepalive ? WireGuardLayout.KeepaliveSeconds : 0;
         var hasMoved = peer is null || !peer.AllowedIps.ToHashSet().SetEquals(allowed);
         var needsEndpoint = hasMoved || peer!.Endpoint?.Port != session.EndpointPort;
         return !needsEndpoint && peer!.KeepaliveSeconds == keepalive ? null : new WireGuardPeerChange([.. session.PeerKey.PublicKey.ToBytes()])
         {
             AllowedIps = hasMoved ? allowed : null,
-            Endpoint = needsEndpoint ? new IPEndPoint(session.Vteps[0].ToNet(), session.EndpointPort) : null,
+            Endpoint = needsEndpoint ? new IPEndPoint(session.Vteps[0].ToIPAddress(), session.EndpointPort) : null,
             KeepaliveSeconds = keepalive,
         };
     }

@@ -71,7 +71,8 @@ internal sealed class WireGuardRoutes(RouteNetlink host, WireGuardSettings setti
     /// <summary>The peers for which the kernel uses the table's routes. It offers no lookup for GRE, so there the rule must be the first.</summary>
     private IEnumerable<IPAddress> FilterRoutedPeers(IpAddress local, OutputRule rule, IPAddress[] peers, HashSet<int> links) => settings.OverlayPort == 0
         ? host.ListOtherPriorities(rule.Family, Table).Any(priority => priority <= rule.Priority) ? [] : peers
-        : peers.Zip(host.FindOutputLinks(local.ToNet(), peers, rule.DestinationPort)).Where(peer => links.Contains(peer.Second)).Select(peer => peer.First);
+        : peers.Zip(host.FindOutputLinks(local.ToIPAddress(), peers, rule.DestinationPort))
+            .Where(peer => links.Contains(peer.Second)).Select(peer => peer.First);
 
     private static IEnumerable<Route> RoutesFrom(IpAddress local, WireGuardSetup setup, Dictionary<int, int> links)
     {
@@ -81,7 +82,7 @@ internal sealed class WireGuardRoutes(RouteNetlink host, WireGuardSettings setti
             from vtep in session.Vteps
             where vtep.IsV6 == local.IsV6
             select new Route
-                { Destination = new IPNetwork(vtep.ToNet(), vtep.Width), LinkIndex = links[session.Device], Source = local.ToNet(), Table = Table };
+                { Destination = new IPNetwork(vtep.ToIPAddress(), vtep.Width), LinkIndex = links[session.Device], Source = local.ToIPAddress(), Table = Table };
         var defaultRoute = new IPNetwork(local.IsV6 ? IPAddress.IPv6Any : IPAddress.Any, 0);
         return setup.IsStrict ? toPeers.Prepend(new Route { Destination = defaultRoute, Kind = RouteKind.Blackhole, Table = Table }) : toPeers;
     }
@@ -95,7 +96,7 @@ internal sealed class WireGuardRoutes(RouteNetlink host, WireGuardSettings setti
         var actual = host.ListRoutes(family, Table).ToLookup(route => route.Destination,
             route => route with { Scope = null, Metric = null, LinkIndex = route.Kind == RouteKind.Blackhole ? 0 : route.LinkIndex });
         Route[] missing = [.. desired.Values.Where(route => !actual[route.Destination].Contains(route))];
-        Route[] gone = [.. actual.Where(same => !desired.ContainsKey(same.Key)).SelectMany(same => same)];
+        Route[] gone = [.. actual.Where(group => !desired.ContainsKey(group.Key)).SelectMany(group => group)];
         Array.ForEach(missing, host.ReplaceRoute);
         foreach (var route in gone)
             host.DeleteRoute(route);

@@ -13,7 +13,7 @@ namespace Fabric.Encryption.Agent;
 /// nothing. Lives on the event loop.
 /// </remarks>
 internal sealed class KeyRing(
-    NodeParameters node, NodeProjection projection, IWireGuard wireGuard, IKeyStore store, HandshakeTracker sessions, TimeProvider time, ILogger<KeyRing> log)
+    NodeParameters node, NodeProjection projection, IWireGuard wireGuard, IKeyStore store, HandshakeTracker handshakes, TimeProvider time, ILogger<KeyRing> log)
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(15);
 
@@ -58,7 +58,7 @@ internal sealed class KeyRing(
         try
         {
             var overlap = node.Options.Encryption.KeyOverlap;
-            if (ObsoleteDuration > overlap && !obsolete.Any(key => sessions.HadHandshakeWithin(key.Key.PublicKey, overlap)))
+            if (ObsoleteDuration > overlap && !obsolete.Any(key => handshakes.HadHandshakeWithin(key.Key.PublicKey, overlap)))
                 Delete(obsolete);
             else if (ReasonForNewKey(entry) is { } reason)
                 await CreateAsync(reason, cancellationToken);

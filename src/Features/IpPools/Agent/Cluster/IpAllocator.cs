@@ -81,8 +81,8 @@ public sealed class IpAllocator : IReplicatedEntity<Allocations>
     {
         Command.SetPool set => PoolRules.Set(state, set.Pool, set.Used),
         Command.RemovePool remove => PoolRules.Remove(state, remove.Pool),
-        Command.AllocateBlock take => BlockRules.Allocate(state, take),
-        Command.ReclaimBlock retake => BlockRules.Reclaim(state, retake),
+        Command.AllocateBlock allocate => BlockRules.Allocate(state, allocate),
+        Command.ReclaimBlock reclaim => BlockRules.Reclaim(state, reclaim),
         Command.ReleaseBlock request => state.Blocks.GetValueOrDefault(request.Block)?.Node == request.Node
             ? Decision.Accept(new IpPoolEvent.BlockReturned(request.Block, request.Node, "it is empty"))
             : Decision.Nothing,

@@ -97,7 +97,7 @@ internal sealed class PoolReconciler(
     {
         if (poolWatch.Find(pool.Name) is not { IsDeleting: false } || projection.State.IsDrained)
             return false;
-        return !blocks.StateOf(LocalPools.IdOf(pool.Name, isV6)).Allocator.Held.IsEmpty
+        return !blocks.StateOf(LocalPools.IdOf(pool.Name, isV6)).Allocator.Allocations.IsEmpty
             || pool.Selection is { Overflow: true, AutoAssign: true }
             && PoolSelectorLabels.Matches(pool.Selection.Nodes, PoolSelectorLabels.LabelsOf(kubernetes.OwnNode.Current)) == true
             && blocks.StateOf(AddressPool.Id(node.Network, isV6)) is { Cidr: not null } nodePool && nodePool.CountFree() < PoolBlockManager.MinSpare;

@@ -68,8 +68,8 @@ internal sealed class MissedPoolReporter(
     {
         if (kubernetes.FindPod(pod) is not { } summary)
             return false;
-        var facts = selector.LabelsOf(pod);
-        var isSelected = poolWatch.Objects.Values.Select(o => o.Selection is { AutoAssign: true, Overflow: false } selection ? facts.Match(selection) : false)
+        var labels = selector.LabelsOf(pod);
+        var isSelected = poolWatch.Objects.Values.Select(o => o.Selection is { AutoAssign: true, Overflow: false } selection ? labels.Match(selection) : false)
             .Aggregate((bool?)PoolSelector.RequestsPool(summary), (any, match) => any | match);
         if (isSelected == true && projection.State.Ports.Values.Any(port => port.Request?.Pod == pod))
             kubernetes.Report(pod, PoolIgnored, "this pod did not get its PodIPPool, because its node saw the pod or the pool too late: delete the pod");

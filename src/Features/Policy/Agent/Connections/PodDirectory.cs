@@ -15,7 +15,7 @@ public sealed class PodDirectory(NodeName node, IKnownPods? knownPods, TimeProvi
     private static readonly TimeSpan s_refreshInterval = TimeSpan.FromSeconds(1);
 
     private readonly Dictionary<(NetworkName?, IpAddress), Entry> _entries = [];
-    private readonly List<(PodName Name, long SeenAt)> _replaced = [];
+    private readonly List<(PodAddressOwner Name, long SeenAt)> _replaced = [];
     private ImmutableSortedDictionary<AttachmentId, PortState> _ports = NodeState.Initial.Ports;
     private ImmutableDictionary<(NetworkName?, IpAddress), TrafficEnd> _pods = ImmutableDictionary<(NetworkName?, IpAddress), TrafficEnd>.Empty;
     private long _refreshedAt;
@@ -39,8 +39,8 @@ public sealed class PodDirectory(NodeName node, IKnownPods? knownPods, TimeProvi
     }
 
     /// <summary>The current owners of the given addresses, followed by the previous owners, newest first.</summary>
-    public IEnumerable<PodName> HistoryOf(IReadOnlySet<IpAddress> addresses) =>
-        from pod in Read().Select(p => (Name: new PodName(p.Key.Network, p.Value), _entries[p.Key].SeenAt)).Concat(Enumerable.Reverse(_replaced))
+    public IEnumerable<PodAddressOwner> HistoryOf(IReadOnlySet<IpAddress> addresses) =>
+        from pod in Read().Select(p => (Name: new PodAddressOwner(p.Key.Network, p.Value), _entries[p.Key].SeenAt)).Concat(Enumerable.Reverse(_replaced))
         where addresses.Contains(pod.Name.Pod.Address)
         select pod.Name with { GoneFor = pod.SeenAt == _refreshedAt ? null : time.GetElapsedTime(pod.SeenAt, _refreshedAt) };
 
@@ -74,7 +74,7 @@ public sealed class PodDirectory(NodeName node, IKnownPods? knownPods, TimeProvi
             return;
         }
         if (old.Pod is not null && old.Pod != pod)
-            _replaced.Add((new PodName(key.Network, _pods[key]), old.SeenAt));
+            _replaced.Add((new PodAddressOwner(key.Network, _pods[key]), old.SeenAt));
         _entries[key] = new Entry(pod, labels, _refreshedAt);
         _pods = _pods.SetItem(key, new TrafficEnd(key.Address, TrafficEndKind.Pod, node)
         {

@@ -31,7 +31,7 @@ internal static class PodNameParts
     {
         if (projection.State.Tunnels.Count >= MaxNodes)
             throw new IOException($"other nodes are not queried in a cluster of more than {MaxNodes} nodes");
-        var underlay = projection.State.Tunnels.GetValueOrDefault(node)?.Vteps[0].ToNet();
+        var underlay = projection.State.Tunnels.GetValueOrDefault(node)?.Vteps[0].ToIPAddress();
         using var response = new MemoryStream();
         var status = 0;
         await Task.Run(() => remoting.QueryAsync(node, underlay, path, s => status = s, response, cancellationToken), CancellationToken.None);

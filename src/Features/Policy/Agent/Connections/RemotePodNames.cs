@@ -22,7 +22,7 @@ public sealed class RemotePodNames(NodeRequestSender? sendRequest, TimeProvider 
     /// <summary>The maximum delay between the start of a connection and its observation.</summary>
     private static readonly TimeSpan s_maxObservationDelay = TimeSpan.FromSeconds(2);
 
-    private readonly Dictionary<(NetworkName?, IpAddress), (PodName[]? Pods, DateTimeOffset At)> _cache = [];
+    private readonly Dictionary<(NetworkName?, IpAddress), (PodAddressOwner[]? Pods, DateTimeOffset At)> _cache = [];
 
     /// <summary>Requests the names that are missing or outdated. Waits at most two seconds, and ignores nodes that do not respond.</summary>
     /// <param name="unnamed">
@@ -65,7 +65,7 @@ public sealed class RemotePodNames(NodeRequestSender? sendRequest, TimeProvider 
         PodNamesResult? result;
         try
         {
-            var body = await send(node, $"{PodNamesResult.Path}?{string.Join('&', addresses.Select(w => $"address={w.Address}"))}", linked.Token);
+            var body = await send(node, $"{PodNamesResult.Path}?{string.Join('&', addresses.Select(a => $"address={a.Address}"))}", linked.Token);
             result = JsonSerializer.Deserialize(body, PodNamesJson.Default.PodNamesResult);
         }
         catch (Exception e) when (e is IOException or JsonException or OperationCanceledException)

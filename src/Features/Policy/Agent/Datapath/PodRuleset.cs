@@ -93,7 +93,7 @@ public static class PodRuleset
         public void WriteAccepts(StringBuilder text)
         {
             var side = Rule.Direction == PolicyDirection.Ingress ? "saddr" : "daddr";
-            var ports = Rule.Ports is null && !Rule.HasPortsOfPods ? [""] : PortMatches([.. Rule.Ports ?? [], .. NamedPorts]).ToArray();
+            var ports = Rule.Ports is null && !Rule.HasNamedPorts ? [""] : PortMatches([.. Rule.Ports ?? [], .. NamedPorts]).ToArray();
             foreach (var port in ports)
             {
                 if (_peers is null)

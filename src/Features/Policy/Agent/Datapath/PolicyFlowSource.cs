@@ -60,7 +60,7 @@ public sealed class PolicyFlowSource(DropCopies copies) : IFlowSource, IRefusalS
 
     private static IEnumerable<PersistenceId> OwnersOf(PoliciesChanged change, NodeState after)
     {
-        var pods = change.Pods.Select(p => p.Key).Concat(change.FreedPods).ToHashSet(StringComparer.Ordinal);
+        var pods = change.Pods.Select(p => p.Key).Concat(change.RemovedPods).ToHashSet(StringComparer.Ordinal);
         var addresses = after.Ports.Values.Where(p => p.Request?.Pod is { } pod
             && pods.Contains(PodPolicies.KeyOf(pod.Namespace, pod.Name, p.Request.Virtual?.Network))).SelectMany(p => p.Addresses);
         return change.Sets.SelectMany(s => s.Added.Concat(s.Removed)).Select(p => PolicyOwner.Of(p.Block))

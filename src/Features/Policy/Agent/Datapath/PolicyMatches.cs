@@ -39,12 +39,12 @@ internal static class PolicyMatches
     }
 
     private static Match CtSource(Cidr block) => block.IsV6
-        ? Tracked.Ipv6().CtIpv6Src(block.Network.ToNet(), block.PrefixLength)
-        : Tracked.Ip().CtNwSrc(block.Network.ToNet(), block.PrefixLength);
+        ? Tracked.Ipv6().CtIpv6Src(block.Network.ToIPAddress(), block.PrefixLength)
+        : Tracked.Ip().CtNwSrc(block.Network.ToIPAddress(), block.PrefixLength);
 
     private static Match CtDestination(Cidr block) => block.IsV6
-        ? Tracked.Ipv6().CtIpv6Dst(block.Network.ToNet(), block.PrefixLength)
-        : Tracked.Ip().CtNwDst(block.Network.ToNet(), block.PrefixLength);
+        ? Tracked.Ipv6().CtIpv6Dst(block.Network.ToIPAddress(), block.PrefixLength)
+        : Tracked.Ip().CtNwDst(block.Network.ToIPAddress(), block.PrefixLength);
 
     /// <summary>Splits a port range into the fewest value/mask pairs.</summary>
     private static IEnumerable<(ushort Value, ushort Mask)> SplitIntoMasks(int first, int last)

@@ -41,7 +41,7 @@ public sealed record RulePosition(PipelineTable Table, ushort Priority, ushort V
                     clauses + 1, VerdictOf(rule));
         }
         // A ClusterNetworkPolicy rule with both numbered and named ports becomes two rules, which may allow the same packet.
-        var priority = (ushort)(PolicyPriority.Rules.OrderedRuleMax - 2 * orders.RankOf(rule.Order) - (rule.MatchesAll || rule.HasPortsOfPods ? 1 : 0));
+        var priority = (ushort)(PolicyPriority.Rules.OrderedRuleMax - 2 * orders.RankOf(rule.Order) - (rule.MatchesAll || rule.HasNamedPorts ? 1 : 0));
         return new RulePosition(table, priority, priority, clauses, VerdictOf(rule));
     }
 

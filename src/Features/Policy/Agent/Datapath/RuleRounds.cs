@@ -72,7 +72,7 @@ internal sealed class RuleRounds
     }
 
     /// <summary>Whether the first rule names all peers and ports of the second one.</summary>
-    private static bool Covers(PolicyRule first, PolicyRule second) => !first.HasPortsOfPods
+    private static bool Covers(PolicyRule first, PolicyRule second) => !first.HasNamedPorts
         && (first.Peers is not { } peers || second.Peers is { } others && others.All(peers.Contains))
         && (first.Ports is not { } ports || second.Ports is { } otherPorts
             && otherPorts.All(port => ports.Any(p => p.Protocol == port.Protocol && p.First <= port.First && port.Last <= p.Last)));

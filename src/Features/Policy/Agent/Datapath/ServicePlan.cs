@@ -47,13 +47,13 @@ internal sealed class ServicePlan(BridgeEvent.BridgeConfigured bridge)
     /// <summary>The sets, reduced to the few members that contain a Service endpoint. Returns the same instance while the result is unchanged.</summary>
     private ImmutableSortedDictionary<string, ImmutableSortedSet<PolicyPeer>> ReduceToEndpoints(PolicyState policies)
     {
-        var (outside, balancers) =
+        var (nonPodServices, balancers) =
             (policies.Sets.GetValueOrDefault(ServiceSets.NonPodServices, []), policies.Sets.GetValueOrDefault(ServiceSets.LoadBalancers, []));
-        var services = outside.Union(balancers);
+        var services = nonPodServices.Union(balancers);
         if (services.IsEmpty)
             return PolicyState.Empty.Sets;
         var reduced = PolicyState.Empty.Sets.ToBuilder();
-        (reduced[ServiceSets.NonPodServices], reduced[ServiceSets.LoadBalancers]) = (outside, balancers);
+        (reduced[ServiceSets.NonPodServices], reduced[ServiceSets.LoadBalancers]) = (nonPodServices, balancers);
         foreach (var service in services)
             reduced[ServiceSets.EndpointsOf(service)] = ServiceEvaluator.EndpointsIn(policies, service);
         ImmutableArray<IpAddress> endpoints =

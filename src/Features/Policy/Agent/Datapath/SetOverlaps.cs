@@ -25,7 +25,7 @@ internal sealed class SetOverlaps
         if (one == other || a.IsEmpty || b.IsEmpty)
             return !a.IsEmpty && !b.IsEmpty;
         var cached = _cache.GetValueOrDefault((one, other));
-        if (cached is null || !ReferenceEquals(cached.One, a) || !ReferenceEquals(cached.Other, b))
+        if (cached is null || !ReferenceEquals(cached.First, a) || !ReferenceEquals(cached.Second, b))
             _cache[(one, other)] = cached = new Overlap(a, b, Find(cached, one, a, other, b));
         return cached.Pair is not null;
     }
@@ -35,8 +35,8 @@ internal sealed class SetOverlaps
     {
         if (cached?.Pair is var (x, y) && a.Contains(x) && b.Contains(y))
             return (x, y);
-        if (cached is not { Pair: null } || !ReferenceEquals(cached.One, _previous.Sets.GetValueOrDefault(one))
-            || !ReferenceEquals(cached.Other, _previous.Sets.GetValueOrDefault(other)))
+        if (cached is not { Pair: null } || !ReferenceEquals(cached.First, _previous.Sets.GetValueOrDefault(one))
+            || !ReferenceEquals(cached.Second, _previous.Sets.GetValueOrDefault(other)))
             return Find(a, b);
         foreach (var added in SetDifference.Between(_previous, _current, one).Added)
         {
@@ -81,5 +81,5 @@ internal sealed class SetOverlaps
     }
 
     /// <param name="Pair">An overlapping pair with one member from each set; null if there is none.</param>
-    private sealed record Overlap(ImmutableSortedSet<PolicyPeer> One, ImmutableSortedSet<PolicyPeer> Other, (PolicyPeer, PolicyPeer)? Pair);
+    private sealed record Overlap(ImmutableSortedSet<PolicyPeer> First, ImmutableSortedSet<PolicyPeer> Second, (PolicyPeer, PolicyPeer)? Pair);
 }

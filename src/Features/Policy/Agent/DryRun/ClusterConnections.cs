@@ -73,7 +73,8 @@ internal sealed class ClusterConnections(
                 .. status.Members.Where(m => m.IsFormer && time.GetUtcNow() - m.Since < ConnectionsResult.Period).Select(m => m.Node)
                     .Except(results.Where(a => a.Fault is null).Select(a => a.Node)).Except(others.Select(m => m.Node).Append(node)).Order(),
             ],
-            Vteps = others.DistinctBy(m => m.Node).ToImmutableDictionary(m => m.Node, m => m.UnderlayAddresses).Add(node, LocalNodeAddresses.Of(bridge)),
+            NodeAddresses =
+                others.DistinctBy(m => m.Node).ToImmutableDictionary(m => m.Node, m => m.UnderlayAddresses).Add(node, LocalNodeAddresses.Of(bridge)),
         };
 
         async Task<(ConnectionsResult? Result, FailedAgent? Fault)> TryQueryAsync(MemberView other)
@@ -103,7 +104,7 @@ internal sealed class ClusterConnections(
     /// <summary>Call this on the event loop. The result, which is null for all pods, can be called on any thread.</summary>
     private Func<RecordedPod, bool>? CreatePodFilter(ImmutableArray<PodScope> scopes)
     {
-        var namespaces = policies.Followed?.Namespaces;
+        var namespaces = policies.WatchedObjects?.Namespaces;
         return scopes.IsEmpty ? null : pod =>
             scopes.Any(scope => scope.Matches(pod.Namespace, NamespaceLabels.Of(pod.Namespace, namespaces?.GetValueOrDefault(pod.Namespace)), pod.Labels));
     }
@@ -115,7 +116,7 @@ internal sealed class ClusterConnections(
         var status = 0;
         using var body = new MemoryStream();
         IpAddress? underlay = other.UnderlayAddresses.IsEmpty ? null : other.UnderlayAddresses[0];
-        await remoting.QueryAsync(other.Node, underlay?.ToNet(), query, s => status = s, body, cancellationToken);
+        await remoting.QueryAsync(other.Node, underlay?.ToIPAddress(), query, s => status = s, body, cancellationToken);
         body.Position = 0;
         return status switch
         {
@@ -145,5 +146,6 @@ internal sealed record ClusterRecords(
     public ImmutableArray<PeerNode> Nodes { get; init; } = [];
 
     /// <summary>The nodes' own addresses, which their pods always reach.</summary>
-    public ImmutableDictionary<NodeName, ImmutableArray<IpAddress>> Vteps { get; init; } = ImmutableDictionary<NodeName, ImmutableArray<IpAddress>>.Empty;
+    public ImmutableDictionary<NodeName, ImmutableArray<IpAddress>> NodeAddresses { get; init; } =
+        ImmutableDictionary<NodeName, ImmutableArray<IpAddress>>.Empty;
 }

@@ -42,9 +42,9 @@ internal sealed record DryRunConnection(
     {
         (null, null) => CompareEachName(before, after),
         (null, { } denial) when DependsOnUnknownName(after, denial) => IsOpen
-            ? Result(DryRunEffect.Cut, denial, "no DNS answer was recorded for this open connection, so no name can allow it", RecordNamesRemedy)
+            ? Result(DryRunEffect.Denied, denial, "no DNS answer was recorded for this open connection, so no name can allow it", RecordNamesRemedy)
             : Result(DryRunEffect.Undecided, denial, "no DNS answer was recorded for this address", RecordNamesRemedy),
-        (null, { } denial) => Result(DryRunEffect.Cut, denial, denial.Reason, RemedyFor(after, denial, QueriedNames)),
+        (null, { } denial) => Result(DryRunEffect.Denied, denial, denial.Reason, RemedyFor(after, denial, QueriedNames)),
         ({ } denial, null) => Result(DryRunEffect.Allowed, denial, $"now: {denial.Reason}", null),
         _ => null,
     };
@@ -117,7 +117,7 @@ internal sealed record DryRunResult(DryRunEffect Effect, TestedConnection Connec
 internal enum DryRunEffect
 {
     /// <summary>The connection is allowed now, and would be denied.</summary>
-    Cut,
+    Denied,
     Allowed,
     Undecided,
 }

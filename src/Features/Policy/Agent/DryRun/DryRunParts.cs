@@ -21,7 +21,7 @@ internal static class DryRunParts
         {
             var (loop, policies) = (s.GetRequiredService<EventLoop>(), s.GetRequiredService<PolicyFollower>());
             return new PolicyDryRun(s.GetRequiredService<IKubernetesApi>(), s.GetRequiredService<NodeOptions>().NodeName,
-                () => loop.RunAsync(() => Task.FromResult(policies.Followed)), s.GetRequiredService<ClusterConnections>().ReadAllAsync,
+                () => loop.RunAsync(() => Task.FromResult(policies.WatchedObjects)), s.GetRequiredService<ClusterConnections>().ReadAllAsync,
                 s.GetRequiredService<TimeProvider>());
         });
 }

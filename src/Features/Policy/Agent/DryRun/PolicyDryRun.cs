@@ -66,9 +66,9 @@ internal sealed class PolicyDryRun(
                 .. old.Where(p => deletedRefs.Contains(p.Ref) && !@new.ContainsKey(p.Ref)).Select(p => new TestedPolicy(p.Ref, true, CountOf(p))),
             ],
             [.. records.Results.Select(a => a.Node).Order()], [.. records.FailedAgents.Where(s => pods.HasPodsOn(s.Node))],
-            recorded.Length, records.Results.Sum(a => a.LeftOut),
+            recorded.Length, records.Results.Sum(a => a.Omitted),
             records.Results.Any(a => a.Since is null) ? null : records.Results.Max(a => a.Since),
-            [.. effects[DryRunEffect.Cut]], [.. effects[DryRunEffect.Allowed]],
+            [.. effects[DryRunEffect.Denied]], [.. effects[DryRunEffect.Allowed]],
             [.. NoLongerIsolated(selected, current, proposed)])
         {
             Departed = records.RemovedNodes.IsEmpty ? null : records.RemovedNodes,
@@ -83,7 +83,7 @@ internal sealed class PolicyDryRun(
     {
         var all = records.Results.SelectMany(a => a.Connections.Select(c => (a.Node, Record: c)));
         var withDomains = all.Select(c => c.Record).Where(c => c.Domains is not null).ToArray();
-        var namedSince = withDomains.GroupBy(c => c.Source).ToDictionary(same => same.Key, same => same.Min(c => c.First));
+        var dnsRecordedSince = withDomains.GroupBy(c => c.Source).ToDictionary(copies => copies.Key, copies => copies.Min(c => c.First));
         var byAddress = withDomains.ToLookup(c => (c.Source, c.ResolvedAddress ?? c.Target));
         foreach (var reports in all.GroupBy(c => (c.Record.Network, new ConnectionTuple(c.Record.Source, c.Record.Target, c.Record.Protocol, c.Record.Port))))
         {
@@ -91,26 +91,26 @@ internal sealed class PolicyDryRun(
             var isToService = network is null && records.ServiceCidrs.Any(c => c.Contains(connection.Target));
             if (isToService && !pods.HasExternalEndpoints(connection))
                 continue;
-            var same = reports.Select(c => c.Record).ToArray();
-            var last = same.Max(c => c.Last);
+            var copies = reports.Select(c => c.Record).ToArray();
+            var last = copies.Max(c => c.Last);
             var (source, target) = (pods.Find(network, connection.Source, last), pods.Find(network, connection.Target, last));
             // No node has a record of this pod, so its labels are unknown.
             if (source is null && IsPodAddress(connection.Source) || target is null && IsPodAddress(connection.Target))
                 continue;
             if (IsSelected(source) || IsSelected(target))
             {
-                var isOpen = same.Any(c => c.Open) && source is not { IsDeleted: true } && target is not { IsDeleted: true };
-                yield return new DryRunConnection(network, connection, source, target, same.Min(c => c.First), last, isOpen)
+                var isOpen = copies.Any(c => c.Open) && source is not { IsDeleted: true } && target is not { IsDeleted: true };
+                yield return new DryRunConnection(network, connection, source, target, copies.Min(c => c.First), last, isOpen)
                 {
-                    Domains = [.. same.SelectMany(c => c.Domains ?? []).Distinct()],
-                    QueriedNames = [.. same.SelectMany(c => c.Questions ?? [.. (c.Domains ?? []).Take(1)]).Distinct()],
-                    ResolvedAddress = same.Select(c => c.ResolvedAddress).FirstOrDefault(address => address is not null) ?? connection.Target,
+                    Domains = [.. copies.SelectMany(c => c.Domains ?? []).Distinct()],
+                    QueriedNames = [.. copies.SelectMany(c => c.QueriedNames ?? [.. (c.Domains ?? []).Take(1)]).Distinct()],
+                    ResolvedAddress = copies.Select(c => c.ResolvedAddress).FirstOrDefault(address => address is not null) ?? connection.Target,
                     OtherNames = other => byAddress[(other.Source, other.Target)].SelectMany(c => c.Domains!.Value),
-                    HostServices = [.. same.SelectMany(HostServicesOf)],
-                    WasDnsRecorded = namedSince.TryGetValue(connection.Source, out var since) && since <= same.Min(c => c.First),
+                    HostServices = [.. copies.SelectMany(HostServicesOf)],
+                    WasDnsRecorded = dnsRecordedSince.TryGetValue(connection.Source, out var since) && since <= copies.Min(c => c.First),
                     // Only the source's node sees a connection to a Service.
                     NodeAddresses = [.. reports.Where(c => isToService || c.Record.HostServices is [_, ..]).Take(1)
-                        .SelectMany(c => records.Vteps.GetValueOrDefault(c.Node, []))],
+                        .SelectMany(c => records.NodeAddresses.GetValueOrDefault(c.Node, []))],
                 };
             }
 
@@ -126,16 +126,16 @@ internal sealed class PolicyDryRun(
         bool IsSelected(ClusterPods.OwningPod? end) => end is not null && scopes.Any(scope => pods.IsInScope(scope, end.Pod));
     }
 
-    private static IEnumerable<OpenedPod> NoLongerIsolated(PodInfo[] selected, PolicyState current, PolicyState proposed)
+    private static IEnumerable<UnisolatedPod> NoLongerIsolated(PodInfo[] selected, PolicyState current, PolicyState proposed)
     {
         var names = selected.Select(p => (p.Namespace, p.Name)).ToHashSet();
         foreach (var (key, before) in current.Pods.Where(p => names.Contains((p.Value.Namespace, p.Value.Name))))
         {
             var after = proposed.Pods.GetValueOrDefault(key);
             if (before.IsIngressIsolated && after is not { IsIngressIsolated: true })
-                yield return new OpenedPod(key, PolicyDirection.Ingress);
+                yield return new UnisolatedPod(key, PolicyDirection.Ingress);
             if (before.IsEgressIsolated && after is not { IsEgressIsolated: true })
-                yield return new OpenedPod(key, PolicyDirection.Egress);
+                yield return new UnisolatedPod(key, PolicyDirection.Egress);
         }
     }
 

@@ -6,13 +6,13 @@ namespace Fabric.Policy.Agent;
 internal interface IPeerSource
 {
     /// <summary>Whether no other agent is reachable, so that no updates will arrive.</summary>
-    bool IsCutOff => false;
+    bool IsDisconnected => false;
 
     /// <summary>Whether this agent is an Akka cluster member, which queries the leader directly and may relay to cluster clients.</summary>
     bool IsMember => true;
 
     /// <summary>Whether this agent would become the leader if the present one failed.</summary>
-    bool IsSuccessor => false;
+    bool IsNextLeader => false;
 
     /// <summary>Follows the sets until cancelled, or until the other agent stops responding.</summary>
     /// <param name="sets">Each set's name, and the digest of the locally known members; null if none are known.</param>

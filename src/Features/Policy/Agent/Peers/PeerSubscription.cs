@@ -19,7 +19,7 @@ internal sealed class PeerSubscription(
     private static readonly TimeSpan DebounceDelay = TimeSpan.FromMilliseconds(30);
 
     /// <summary>The requests are merged when the additional or the unwanted sets exceed this share of the main request.</summary>
-    private const double MergeShare = 0.125;
+    private const double MergeThreshold = 0.125;
 
     private readonly HashSet<PeerSelector> _wanted = [];
     private readonly Dictionary<PeerSelector, ImmutableSortedSet<PolicyPeer>> _members = [];
@@ -29,13 +29,13 @@ internal sealed class PeerSubscription(
     private bool _isOutdated;
 
     /// <summary>Whether another agent sends the changes at present.</summary>
-    public bool IsServed { get; private set; }
+    public bool IsConnected { get; private set; }
 
     /// <summary>Whether another agent has ever accepted a request.</summary>
-    public bool WasServed { get; private set; }
+    public bool WasConnected { get; private set; }
 
-    /// <summary>Called when <see cref="IsServed"/> has changed.</summary>
-    public Action? ServedChanged { get; set; }
+    /// <summary>Called when <see cref="IsConnected"/> has changed.</summary>
+    public Action? ConnectionChanged { get; set; }
 
     /// <summary>Whether to send no requests.</summary>
     public bool IsPaused
@@ -81,7 +81,7 @@ internal sealed class PeerSubscription(
                 {
                     var wasAccepted = _main is { IsAccepted: true };
                     await CancelRequestsAsync(all: true);
-                    SetServed(false);
+                    SetConnected(false);
                     await (hasFailed
                         ? Task.Delay(wasAccepted ? backoff.Reset() : backoff.Next(), time, cancellationToken)
                         : _wake.WaitAsync(cancellationToken));
@@ -114,7 +114,7 @@ internal sealed class PeerSubscription(
     {
         _isOutdated = false;
         var kept = _main is null ? 0 : _wanted.Count(_main.Has);
-        var shouldMerge = _main is null || Math.Max(_wanted.Count - kept, _main.Sets.Count - kept) > _main.Sets.Count * MergeShare;
+        var shouldMerge = _main is null || Math.Max(_wanted.Count - kept, _main.Sets.Count - kept) > _main.Sets.Count * MergeThreshold;
         if (!shouldMerge && _wanted.All(IsRequested))
             return;
         await CancelRequestsAsync(all: shouldMerge);
@@ -159,8 +159,8 @@ internal sealed class PeerSubscription(
 
         void OnAccepted()
         {
-            request.IsAccepted = WasServed = true;
-            SetServed(true);
+            request.IsAccepted = WasConnected = true;
+            SetConnected(true);
             _wake.Set();
         }
     }
@@ -177,18 +177,18 @@ internal sealed class PeerSubscription(
     {
         if (request != _main && request != _additional || !request.Sets.TryGetValue(line.Set, out var selector))
             return;
-        var before = line.Whole ? [] : _members.GetValueOrDefault(selector, []);
+        var before = line.IsFullSet ? [] : _members.GetValueOrDefault(selector, []);
         _members[selector] = before.Except(line.Removed).Union(line.Added);
         if (_wanted.Contains(selector))
-            onReceived(selector, line.Because);
+            onReceived(selector, line.Reason);
     }
 
-    private void SetServed(bool isServed)
+    private void SetConnected(bool isConnected)
     {
-        if (IsServed == isServed)
+        if (IsConnected == isConnected)
             return;
-        IsServed = isServed;
-        ServedChanged?.Invoke();
+        IsConnected = isConnected;
+        ConnectionChanged?.Invoke();
     }
 
     private sealed class Request(IEnumerable<PeerSelector> selectors, CancellationTokenSource stop)

@@ -33,7 +33,7 @@ internal sealed record PodIndexLine(string ResourceVersion, ImmutableArray<PodIn
         {
             IsHostNetwork = pod.IsHostNetwork,
             Networks = pod.Networks ?? ImmutableSortedDictionary<string, ImmutableArray<IpAddress>>.Empty,
-            Precedence = new AddressPrecedence(IsAttached: false, pod.IsLeaving, pod.Since),
+            Precedence = new AddressPrecedence(IsAttached: false, pod.IsTerminating, pod.Since),
         }, pod.Node);
 
     private static IEnumerable<Replicas> GroupReplicas(WatchedPod[] pods)
@@ -54,7 +54,7 @@ internal sealed record PodIndexLine(string ResourceVersion, ImmutableArray<PodIn
         string Namespace, ImmutableSortedDictionary<string, string> Labels, ImmutableArray<NamedPort> Ports, ImmutableArray<Replica> Pods);
 
     internal sealed record Replica(string Name, ImmutableArray<IpAddress> Addresses, DateTimeOffset Since = default, string? Node = null,
-        bool IsHostNetwork = false, [property: JsonPropertyName("isLeaving")] bool IsLeaving = false,
+        bool IsHostNetwork = false, [property: JsonPropertyName("isLeaving")] bool IsTerminating = false,
         ImmutableSortedDictionary<string, ImmutableArray<IpAddress>>? Networks = null)
     {
         public static Replica Of(WatchedPod pod) => new(pod.Info.Name, pod.Info.Addresses, pod.Info.Precedence.StartedAt, pod.Node, pod.Info.IsHostNetwork,

@@ -20,7 +20,7 @@ internal sealed class ReceivedPolicies(Func<PeerSelector, ImmutableSortedSet<Pol
     private readonly Queue<Change> _changes = [];
 
     /// <summary>The number of changes received.</summary>
-    public long Count { get; private set; }
+    public long ReceivedCount { get; private set; }
 
     /// <summary>The number of changes that are not applied yet.</summary>
     public int QueueLength => _changes.Count;
@@ -31,8 +31,8 @@ internal sealed class ReceivedPolicies(Func<PeerSelector, ImmutableSortedSet<Pol
     /// <inheritdoc cref="NodePolicies.PendingSelectors"/>
     public ImmutableArray<PeerSelector> PendingSelectors => _latest.PendingSelectors;
 
-    /// <inheritdoc cref="NodePolicies.Audited"/>
-    public AuditedPolicies Audited() => _stepwise.Audited();
+    /// <inheritdoc cref="NodePolicies.GetAuditedPolicies"/>
+    public AuditedPolicies GetAuditedPolicies() => _stepwise.GetAuditedPolicies();
 
     /// <summary>Appends a change to the queue.</summary>
     /// <param name="reason">A sentence that names the changed object; null if the change only completes the previous one.</param>
@@ -40,14 +40,14 @@ internal sealed class ReceivedPolicies(Func<PeerSelector, ImmutableSortedSet<Pol
     public void Enqueue(string? reason, long at, Action<NodePolicies> change)
     {
         change(_latest);
-        _changes.Enqueue(new Change(++Count, reason, at, change, null, null));
+        _changes.Enqueue(new Change(++ReceivedCount, reason, at, change, null, null));
     }
 
     /// <summary>Appends a change of a selector's members.</summary>
     public void Enqueue(string? reason, long at, PeerSelector selector, ImmutableSortedSet<PolicyPeer> members)
     {
         _latest.SetMembers(selector, members);
-        _changes.Enqueue(new Change(++Count, reason, at, policies => policies.SetMembers(selector, members), selector, members));
+        _changes.Enqueue(new Change(++ReceivedCount, reason, at, policies => policies.SetMembers(selector, members), selector, members));
     }
 
     /// <summary>Immediately sets the members of a newly followed selector.</summary>
@@ -85,14 +85,14 @@ internal sealed class ReceivedPolicies(Func<PeerSelector, ImmutableSortedSet<Pol
         while (_changes.TryDequeue(out var change))
             change.Apply(_stepwise);
         FillPendingMembers();
-        return new Step(Count, reason, at);
+        return new Step(ReceivedCount, reason, at);
     }
 
     /// <summary>The event to journal for the last step.</summary>
     public PoliciesChanged ChangeFrom(PolicyState state, Step step) => _stepwise.ChangeFrom(state, step.Reason) with
     {
-        AreRead = state.AreRead ? null : true,
-        AnyExist = state.AnyExist == _stepwise.HasPolicies ? null : _stepwise.HasPolicies,
+        HasSynced = state.HasSynced ? null : true,
+        ClusterHasPolicies = state.ClusterHasPolicies == _stepwise.HasPolicies ? null : _stepwise.HasPolicies,
     };
 
     /// <summary>Gives a change's new selectors the first members received for them afterwards, so that a new rule does not start without peers.</summary>
@@ -112,7 +112,7 @@ internal sealed class ReceivedPolicies(Func<PeerSelector, ImmutableSortedSet<Pol
     private readonly record struct Change(
         long Number, string? Reason, long ReceivedAt, Action<NodePolicies> Apply, PeerSelector? Selector, ImmutableSortedSet<PolicyPeer>? Members);
 
-    /// <param name="Number">The last included change, as the value of <see cref="Count"/> at that time.</param>
+    /// <param name="Number">The last included change, as the value of <see cref="ReceivedCount"/> at that time.</param>
     /// <param name="Reason">The object's change, as a sentence.</param>
     /// <param name="ReceivedAt">When the change was received.</param>
     internal sealed record Step(long Number, string Reason, long ReceivedAt);

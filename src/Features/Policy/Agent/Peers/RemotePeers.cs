@@ -14,11 +14,11 @@ internal sealed class RemotePeers(AgentRemoting remoting, Func<NodeName?> curren
     /// <summary>A request must fit into one message, whose size is limited.</summary>
     private const int MaxSetsPerRequest = 1000;
 
-    public bool IsCutOff => remoting.IsCutOff;
+    public bool IsDisconnected => remoting.IsCutOff;
 
     public bool IsMember => remoting.IsMember;
 
-    public bool IsSuccessor => currentLeader() is { } leader && remoting.IsSuccessorOf(leader);
+    public bool IsNextLeader => currentLeader() is { } leader && remoting.IsSuccessorOf(leader);
 
     public async Task FollowAsync(
         ImmutableSortedDictionary<string, string?> sets, Action onAccepted, Action<PolicyPeersLine> onLine, CancellationToken cancellationToken)

@@ -47,7 +47,7 @@ internal sealed class SharedPeers : IPeerSets
     private readonly Dictionary<CancellationTokenSource, bool> _streams = [];
     private readonly AsyncSignal _wake = new();
     private ImmutableSortedSet<PeerSelector> _localSelectors = [];
-    private long? _unservedSince;
+    private long? _disconnectedSince;
     private long? _podsNeededAt;
     private double _jitterFactor;
 
@@ -57,7 +57,7 @@ internal sealed class SharedPeers : IPeerSets
     {
         (_watched, _remote, _isLeader, _time, _jitter, _jitterFactor) = (watched, remote, isLeader, time, jitter, jitter());
         _publisher = new PeerPublisher(Members, UpdateWanted, time);
-        _subscription = new PeerSubscription(remote, WatchedMembers, OnReceived, time) { ServedChanged = _wake.Set };
+        _subscription = new PeerSubscription(remote, WatchedMembers, OnReceived, time) { ConnectionChanged = _wake.Set };
         if (remote is not null)
             watched.CopyPods = new PodIndexHandover(remote, () => IsStandby, time, log).CopyAsync;
     }
@@ -90,9 +90,9 @@ internal sealed class SharedPeers : IPeerSets
 
     private bool IsLargeCluster => NodeCount() >= MinNodesForStandby;
 
-    private bool IsStandby => IsLargeCluster && !_isLeader() && _remote is { IsSuccessor: true };
+    private bool IsStandby => IsLargeCluster && !_isLeader() && _remote is { IsNextLeader: true };
 
-    private TimeSpan UnservedFor => _unservedSince is { } since ? _time.GetElapsedTime(since) : TimeSpan.Zero;
+    private TimeSpan TimeWithoutUpdates => _disconnectedSince is { } since ? _time.GetElapsedTime(since) : TimeSpan.Zero;
 
     public void Follow(ImmutableSortedSet<PeerSelector> selectors)
     {
@@ -162,7 +162,7 @@ internal sealed class SharedPeers : IPeerSets
 
     /// <summary>Whether this agent may serve peer sets.</summary>
     /// <remarks>Only cluster members relay, and they query only the leader. Two agents that relayed each other's data would trust it forever.</remarks>
-    private bool CanServe(bool leaderOnly) => _isLeader() || !leaderOnly && _remote is { IsMember: true } && (IsWatching || UnservedFor < RelayTimeout);
+    private bool CanServe(bool leaderOnly) => _isLeader() || !leaderOnly && _remote is { IsMember: true } && (IsWatching || TimeWithoutUpdates < RelayTimeout);
 
     private ImmutableSortedSet<PolicyPeer>? WatchedMembers(PeerSelector selector) => IsWatching ? _watched.Members(selector) : null;
 
@@ -190,14 +190,14 @@ internal sealed class SharedPeers : IPeerSets
         while (true)
         {
             var (isLeader, wasWatching) = (_isLeader(), IsWatching);
-            var isServed = _subscription.IsServed;
+            var isConnected = _subscription.IsConnected;
             _subscription.IsPaused = isLeader;
-            _unservedSince = isServed || _wanted.Count == 0 ? null : _unservedSince ?? _time.GetTimestamp();
+            _disconnectedSince = isConnected || _wanted.Count == 0 ? null : _disconnectedSince ?? _time.GetTimestamp();
             if ((IsStandby || isLeader && IsLargeCluster) && HasPolicies())
                 _podsNeededAt = _time.GetTimestamp();
-            _watched.KeepsPods = _podsNeededAt is { } at && _time.GetElapsedTime(at) < PodRetention;
-            _watched.IsWatching = _watched.KeepsPods
-                || _wanted.Count > 0 && (isLeader || _remote is null || !isServed && (wasWatching || ShouldFallBackToWatch()));
+            _watched.AlwaysWatchesPods = _podsNeededAt is { } at && _time.GetElapsedTime(at) < PodRetention;
+            _watched.IsWatching = _watched.AlwaysWatchesPods
+                || _wanted.Count > 0 && (isLeader || _remote is null || !isConnected && (wasWatching || ShouldFallBackToWatch()));
             if (wasWatching && !IsWatching)
             {
                 foreach (var selector in _wanted.ToArray())
@@ -213,11 +213,11 @@ internal sealed class SharedPeers : IPeerSets
     {
         var listDelay = Min(NodeCount() * GracePerNode, MaxGrace) + NodeCount() * _jitterFactor * ListSpacing;
         // The serving agent may lack permission to read Services, and then the other agents would lack it too.
-        var hasAllSets = _wanted.All(s => _subscription.Members.ContainsKey(s) || s.IsServiceSet && _subscription.WasServed);
+        var hasAllSets = _wanted.All(s => _subscription.Members.ContainsKey(s) || s.IsServiceSet && _subscription.WasConnected);
         var trustPeriod = MinTrustPeriod * (1 + _jitterFactor);
         var firstResponseDelay = listDelay > FirstResponseTimeout ? listDelay : FirstResponseTimeout;
         var connectedDelay = hasAllSets ? trustPeriod : firstResponseDelay;
-        if (UnservedFor < Min(trustPeriod, _remote!.IsCutOff ? listDelay : connectedDelay))
+        if (TimeWithoutUpdates < Min(trustPeriod, _remote!.IsDisconnected ? listDelay : connectedDelay))
             return false;
         _jitterFactor = _jitter();
         return true;

@@ -28,7 +28,7 @@ internal sealed partial class WatchedPeers(IKubernetesApi api, NodeName node, Ti
     public bool IsWatching { get; set => SetAndSignal(ref field, value); } = true;
 
     /// <summary>Whether to watch the pods even if no followed selector needs them.</summary>
-    public bool KeepsPods { get; set => SetAndSignal(ref field, value); }
+    public bool AlwaysWatchesPods { get; set => SetAndSignal(ref field, value); }
 
     /// <summary>A source of the initial pod list, which is tried before the API server.</summary>
     public SnapshotSource<WatchedPod>? CopyPods { get; set; }
@@ -103,7 +103,7 @@ internal sealed partial class WatchedPeers(IKubernetesApi api, NodeName node, Ti
     {
         await TaskGroup.RunAsync(token =>
             [
-                WatchAsync(s => s.Scope is not null, NewPodInformer, SetPodsSynced, ForgetPod, token, isKept: () => KeepsPods),
+                WatchAsync(s => s.Scope is not null, NewPodInformer, SetPodsSynced, ForgetPod, token, isAlwaysNeeded: () => AlwaysWatchesPods),
                 WatchAsync(s => s.NodeLabels is not null, NewNodeInformer, synced => _nodesSynced = synced, ForgetNode, token),
                 WatchAsync(NeedsEndpoints, NewServiceInformer, synced => _servicesSynced = synced, key => Index(key, (ServicePorts?)null), token),
                 WatchAsync(NeedsEndpoints, NewSliceInformer, synced => _endpointsSynced = synced, key => Index(key, (SliceEndpoints?)null), token),
@@ -122,7 +122,7 @@ internal sealed partial class WatchedPeers(IKubernetesApi api, NodeName node, Ti
     /// <summary>Watches as long as a selector needs it, then discards the objects, because they would become stale.</summary>
     private async Task WatchAsync<T, TKept>(
         Predicate<PeerSelector> needs, Func<Informer<T, TKept>> newInformer, Action<bool> setSynced, Action<ObjectKey> forget,
-        CancellationToken cancellationToken, Func<bool>? isKept = null)
+        CancellationToken cancellationToken, Func<bool>? isAlwaysNeeded = null)
         where T : class, IApiObject
     {
         while (true)
@@ -139,7 +139,7 @@ internal sealed partial class WatchedPeers(IKubernetesApi api, NodeName node, Ti
         }
 
         Task UntilAsync(bool isNeeded, CancellationToken token) =>
-            _demandChanged.UntilAsync(() => (IsWatching && (isKept?.Invoke() == true || _followed.Any(s => needs(s)))) == isNeeded, token);
+            _demandChanged.UntilAsync(() => (IsWatching && (isAlwaysNeeded?.Invoke() == true || _followed.Any(s => needs(s)))) == isNeeded, token);
 
         async Task ReportSyncAsync(Informer<T, TKept> objects, CancellationToken token)
         {

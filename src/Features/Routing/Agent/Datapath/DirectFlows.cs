@@ -17,10 +17,10 @@ public static class DirectFlows
     private const uint PrefixConjunction = 1;
 
     /// <summary>The flows that all peers share.</summary>
-    public static IEnumerable<Flow> Shared(NetworkParameters network, ulong causeSet)
+    public static IEnumerable<Flow> Shared(NetworkParameters network, ulong ownerId)
     {
         ArgumentNullException.ThrowIfNull(network);
-        var (gateway, cookie) = (network.Gateway!, new Cookie(RoutingFeature.FlowKind, causeSet));
+        var (gateway, cookie) = (network.Gateway!, new Cookie(RoutingFeature.FlowKind, ownerId));
         yield return Flow(cookie, PipelineTable.Classifier, RoutingPriority.Classifier.UnknownDirect, FromUnderlay(gateway));
         // A probe must test both directions, so a reply through the tunnel does not count.
         foreach (var gatewayIp in gateway.PodCidrs.Select(GatewayEndpoint.GatewayOf))
@@ -35,39 +35,39 @@ public static class DirectFlows
     }
 
     /// <summary>Accepts direct packets from one of a peer's pod CIDRs.</summary>
-    public static Flow FromPeer(NetworkParameters network, Cidr peerCidr, ulong causeSet)
+    public static Flow FromPeer(NetworkParameters network, Cidr peerCidr, ulong ownerId)
     {
         ArgumentNullException.ThrowIfNull(network);
-        return Flow(new Cookie(RoutingFeature.FlowKind, causeSet), PipelineTable.Classifier, RoutingPriority.Classifier.Direct,
+        return Flow(new Cookie(RoutingFeature.FlowKind, ownerId), PipelineTable.Classifier, RoutingPriority.Classifier.Direct,
             FromUnderlay(network.Gateway!).From(peerCidr),
             [FlowAction.Load(RoutingLayout.Direct, 1), .. Classify(network, PacketSource.Tunnel, PipelineTable.Conntrack)]);
     }
 
     /// <summary>Sends packets to a peer's pod CIDR directly. Replies from outside that a peer forwards have other sources, and stay in the tunnel.</summary>
-    public static Flow ToPeer(NetworkParameters network, Cidr ownCidr, Cidr peerCidr, ulong causeSet) =>
-        Send(network, Match.Any.From(ownCidr).To(peerCidr), causeSet);
+    public static Flow ToPeer(NetworkParameters network, Cidr localCidr, Cidr peerCidr, ulong ownerId) =>
+        Send(network, Match.Any.From(localCidr).To(peerCidr), ownerId);
 
     /// <summary>Sends only probes and their replies directly. No other packet goes from one gateway address to another.</summary>
-    public static Flow ProbesTo(NetworkParameters network, Cidr ownCidr, Cidr peerCidr, ulong causeSet) =>
-        Send(network, Match.Any.From(GatewayEndpoint.GatewayOf(ownCidr)).To(GatewayEndpoint.GatewayOf(peerCidr)), causeSet);
+    public static Flow ProbesTo(NetworkParameters network, Cidr localCidr, Cidr peerCidr, ulong ownerId) =>
+        Send(network, Match.Any.From(GatewayEndpoint.GatewayOf(localCidr)).To(GatewayEndpoint.GatewayOf(peerCidr)), ownerId);
 
     /// <summary>Sends packets from any local pod to the destinations of <see cref="ToNeighbor"/>. A conjunction avoids a flow for each pair.</summary>
-    public static IEnumerable<Flow> FromRoutedCidrs(NetworkParameters network, IEnumerable<Cidr> routed, ulong causeSet) =>
+    public static IEnumerable<Flow> FromRoutedCidrs(NetworkParameters network, IEnumerable<Cidr> routed, ulong ownerId) =>
     [
-        .. network.Gateway!.PodCidrs.Concat(routed).Select(source => Clause(1, Match.Any.InNetwork(network).From(source), causeSet)),
-        Send(network, Match.Any.ConjId(PrefixConjunction), causeSet) with { Priority = RoutingPriority.Forward.DirectPrefix },
+        .. network.Gateway!.PodCidrs.Concat(routed).Select(source => Clause(1, Match.Any.InNetwork(network).From(source), ownerId)),
+        Send(network, Match.Any.ConjId(PrefixConjunction), ownerId) with { Priority = RoutingPriority.Forward.DirectPrefix },
     ];
 
     /// <param name="destination">A pod CIDR or a routed prefix of a peer in this node's subnet.</param>
-    public static Flow ToNeighbor(Cidr destination, ulong causeSet) => Clause(2, Match.Any.To(destination), causeSet);
+    public static Flow ToNeighbor(Cidr destination, ulong ownerId) => Clause(2, Match.Any.To(destination), ownerId);
 
-    private static Flow Clause(int clause, Match match, ulong causeSet) => Flow(new Cookie(RoutingFeature.FlowKind, causeSet), PipelineTable.Forward,
+    private static Flow Clause(int clause, Match match, ulong ownerId) => Flow(new Cookie(RoutingFeature.FlowKind, ownerId), PipelineTable.Forward,
         RoutingPriority.Forward.DirectPrefix, match, FlowAction.Conjunction(PrefixConjunction, clause, clauses: 2));
 
-    private static Flow Send(NetworkParameters network, Match match, ulong causeSet)
+    private static Flow Send(NetworkParameters network, Match match, ulong ownerId)
     {
         ArgumentNullException.ThrowIfNull(network);
-        return Flow(new Cookie(RoutingFeature.FlowKind, causeSet), PipelineTable.Forward, RoutingPriority.Forward.DirectPeer, match.InNetwork(network),
+        return Flow(new Cookie(RoutingFeature.FlowKind, ownerId), PipelineTable.Forward, RoutingPriority.Forward.DirectPeer, match.InNetwork(network),
             FlowAction.SetField(OxmField.EthSrc, RoutingMacs.Direct.Bits), FlowAction.SetField(OxmField.EthDst, network.Gateway!.Mac.Bits),
             FlowAction.Load(RoutingLayout.Direct, 1), FlowAction.Load(RegisterLayout.OutPort, network.Gateway.Port.Value), Goto(AfterForward));
     }

@@ -75,14 +75,14 @@ public static class DirectRoutes
         var services = setup is { ServesHost: true, HostMtuBytes: not null } ? GatewayLayout.ServiceDestinations(bridge.ServiceCidrs ?? []) : [];
         return GatewayLayout.Routes([podCidr], [.. bridge.ClusterCidrs.Concat(services).Append(podCidr).Distinct()]).Select(route => new Route
         {
-            Destination = GatewayDevice.ToNetwork(route.Destination), Gateway = route.NextHop.ToNet(), OnLink = true, LinkIndex = gateway,
-            Source = route.Source.ToNet(), MtuBytes = route.Destination == podCidr ? null : setup.HostMtuBytes,
+            Destination = GatewayDevice.ToNetwork(route.Destination), Gateway = route.NextHop.ToIPAddress(), OnLink = true, LinkIndex = gateway,
+            Source = route.Source.ToIPAddress(), MtuBytes = route.Destination == podCidr ? null : setup.HostMtuBytes,
         });
     }
 
     private static Route PrepareOversizeRoute(RouteNetlink host, Cidr podCidr, int gateway, int mtuBytes)
     {
-        var nextHop = IpAddress.Parse(podCidr.IsV6 ? "fe80::fab:4" : "169.254.1.4").ToNet();
+        var nextHop = IpAddress.Parse(podCidr.IsV6 ? "fe80::fab:4" : "169.254.1.4").ToIPAddress();
         var neighbor = new Neighbour { LinkIndex = gateway, Address = nextHop, Mac = RoutingMacs.Oversize.ToPhysical(), State = NeighbourStates.Permanent };
         if (!host.ListNeighbours(nextHop.AddressFamily, gateway)
             .Any(n => n.Address.Equals(nextHop) && n.State == neighbor.State && Equals(n.Mac, neighbor.Mac)))
@@ -100,7 +100,7 @@ public static class DirectRoutes
             where hop is not null
             from cidr in peer.PodCidrs.Concat(setup.Prefixes.ForNode(peer.Peer))
             where cidr.IsV6 == isV6
-            select new Route { Destination = GatewayDevice.ToNetwork(cidr), Gateway = hop.Address.ToNet(), LinkIndex = hop.LinkIndex };
+            select new Route { Destination = GatewayDevice.ToNetwork(cidr), Gateway = hop.Address.ToIPAddress(), LinkIndex = hop.LinkIndex };
     }
 
     /// <returns>The number of changes.</returns>

@@ -14,10 +14,10 @@ public static class OversizeFlows
 {
     private const int EthernetHeaderBytes = 14;
 
-    public static IEnumerable<Flow> For(NetworkParameters network, int tunnelMtuBytes, ulong causeSet)
+    public static IEnumerable<Flow> For(NetworkParameters network, int tunnelMtuBytes, ulong ownerId)
     {
         ArgumentNullException.ThrowIfNull(network);
-        var (gateway, cookie) = (network.Gateway!, new Cookie(RoutingFeature.FlowKind, causeSet));
+        var (gateway, cookie) = (network.Gateway!, new Cookie(RoutingFeature.FlowKind, ownerId));
         // Conntrack and policies have seen the whole packet already.
         yield return Flow(cookie, PipelineTable.Classifier, RoutingPriority.Classifier.Refragmented,
             Match.Any.From(gateway.Port).EthDst(RoutingMacs.Oversize.ToEthAddr()),

@@ -19,7 +19,7 @@ internal sealed record RoutingHostSetup(
 
     public bool RoutesPods => Bridge is not null;
 
-    public static HostSetupFactory CreateFeature()
+    public static HostSetupFactory CreateFactory()
     {
         // Cached, because it is needed on every state change, and a cluster may have thousands of peers.
         (object? Routing, object? Tunnels, object? Bridge, bool AreAllDirect) cache = default;

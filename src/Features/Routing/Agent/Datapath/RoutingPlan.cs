@@ -37,14 +37,14 @@ internal sealed class RoutingPlan : IFlowSource
         if (_lastInputs is var (routing, tunnels) && ReferenceEquals(routing, state.Routing) && ReferenceEquals(tunnels, state.Tunnels))
             return plan;
         var (builder, stream) = (plan.ToBuilder(), RoutingChanged.Stream(node));
-        var cause = OwnerIdOf(stream);
+        var ownerId = OwnerIdOf(stream);
         if (_lastInputs is null)
         {
             builder[stream] = ToPlannedFlows(
             [
-                .. DirectFlows.Shared(_network!, cause),
-                .. directMtu > bridge.MtuBytes ? OversizeFlows.For(_network!, bridge.MtuBytes, cause) : [],
-                .. bridge.RoutedCidrs is { } routed ? DirectFlows.FromRoutedCidrs(_network!, routed, cause) : [],
+                .. DirectFlows.Shared(_network!, ownerId),
+                .. directMtu > bridge.MtuBytes ? OversizeFlows.For(_network!, bridge.MtuBytes, ownerId) : [],
+                .. bridge.RoutedCidrs is { } routed ? DirectFlows.FromRoutedCidrs(_network!, routed, ownerId) : [],
             ]);
         }
         foreach (var removed in _peers.Keys.Where(peer => state.Tunnels.GetValueOrDefault(peer) is not { Key: null }).ToList())
@@ -54,21 +54,21 @@ internal sealed class RoutingPlan : IFlowSource
         }
         // A tunnel with its own key connects to a node of another CNI plugin.
         foreach (var tunnel in state.Tunnels.Values.Where(t => t.Key is null))
-            PlanPeer(builder, tunnel, state.Routing, cause);
+            PlanPeer(builder, tunnel, state.Routing, ownerId);
         _lastInputs = (state.Routing, state.Tunnels);
         return builder.ToImmutable();
     }
 
-    private static PrefixPlan<(bool V4, bool V6)> NewPrefixPlan(NetworkParameters network, ulong cause) => new(PeerKind, (_, isDirect, prefix) =>
+    private static PrefixPlan<(bool V4, bool V6)> NewPrefixPlan(NetworkParameters network, ulong ownerId) => new(PeerKind, (_, isDirect, prefix) =>
         (prefix.IsV6 ? isDirect.V6 : isDirect.V4)
-            ? [DirectFlows.FromPeer(network, prefix, cause), DirectFlows.ToNeighbor(prefix, cause)]
-            : [DirectFlows.FromPeer(network, prefix, cause)]);
+            ? [DirectFlows.FromPeer(network, prefix, ownerId), DirectFlows.ToNeighbor(prefix, ownerId)]
+            : [DirectFlows.FromPeer(network, prefix, ownerId)]);
 
     private static PersistenceId OwnerOf(NodeName peer) => new(PeerKind, peer.Value);
 
     private static ImmutableArray<PlannedFlow> ToPlannedFlows(IEnumerable<Flow> flows) => [.. flows.Select(PlannedFlow.Of)];
 
-    private void PlanPeer(Plan.Builder plan, TunnelEvent.TunnelOpened tunnel, RoutingState routing, ulong cause)
+    private void PlanPeer(Plan.Builder plan, TunnelEvent.TunnelOpened tunnel, RoutingState routing, ulong ownerId)
     {
         PeerRoute[] direct = [.. tunnel.PodCidrs.Where(cidr => routing.IsDirect(tunnel.Peer, cidr)).Select(cidr => routing.Paths[cidr])];
         if (_peers.TryGetValue(tunnel.Peer, out var cached) && ReferenceEquals(cached.Tunnel, tunnel) && cached.Mode == routing.Mode
@@ -82,10 +82,10 @@ internal sealed class RoutingPlan : IFlowSource
             from localCidr in network.Gateway!.PodCidrs
             where localCidr.IsV6 == peer.IsV6 && routing.Mode != RoutingMode.Tunnel
             select routing.IsDirect(tunnel.Peer, peer)
-                ? DirectFlows.ToPeer(network, localCidr, peer, cause)
-                : DirectFlows.ProbesTo(network, localCidr, peer, cause);
-        var fromPrefixes = direct.Where(path => path.CarriesPrefixes).Select(path => DirectFlows.ToNeighbor(path.PodCidr, cause));
+                ? DirectFlows.ToPeer(network, localCidr, peer, ownerId)
+                : DirectFlows.ProbesTo(network, localCidr, peer, ownerId);
+        var fromPrefixes = direct.Where(path => path.CarriesPrefixes).Select(path => DirectFlows.ToNeighbor(path.PodCidr, ownerId));
         plan[OwnerOf(tunnel.Peer)] =
-            ToPlannedFlows([.. tunnel.PodCidrs.Select(cidr => DirectFlows.FromPeer(network, cidr, cause)), .. sending, .. fromPrefixes]);
+            ToPlannedFlows([.. tunnel.PodCidrs.Select(cidr => DirectFlows.FromPeer(network, cidr, ownerId)), .. sending, .. fromPrefixes]);
     }
 }

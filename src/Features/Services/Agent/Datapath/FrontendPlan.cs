@@ -10,10 +10,10 @@ namespace Fabric.Services.Agent;
 
 /// <summary>The flows of Service frontends (one port of a Service in one IP family). Only the flows of changed frontends are rebuilt.</summary>
 /// <remarks>Not thread-safe; lives on the event loop.</remarks>
-/// <param name="causeSet">The id in the flows' cookies that links them to the Services journal.</param>
-/// <param name="nodePorts">The node addresses on which node ports are open; empty: all.</param>
+/// <param name="ownerId">The id in the flows' cookies that links them to the Services journal.</param>
+/// <param name="nodePortCidrs">The node addresses on which node ports are open; empty: all.</param>
 internal sealed class FrontendPlan(
-    BridgeEvent.BridgeConfigured bridge, NetworkParameters network, ulong causeSet, ServiceScope scope, ImmutableArray<Cidr> nodePorts)
+    BridgeEvent.BridgeConfigured bridge, NetworkParameters network, ulong ownerId, ServiceScope scope, ImmutableArray<Cidr> nodePortCidrs)
 {
     /// <summary>The kind of the flows' owners.</summary>
     public const string Kind = "service";
@@ -30,7 +30,7 @@ internal sealed class FrontendPlan(
         var changed = plan.ToBuilder();
         var sharedOwner = new PersistenceId(Kind, "0");
         if (!plan.ContainsKey(sharedOwner))
-            changed[sharedOwner] = ToPlannedFlows([.. ServiceFlows.For(network, causeSet), .. HostFlows()]);
+            changed[sharedOwner] = ToPlannedFlows([.. ServiceFlows.For(network, ownerId), .. HostFlows()]);
         foreach (var change in services.ChangesSince(_lastState))
         {
             UpdatePortCount(change.New, 1, changed);
@@ -38,7 +38,7 @@ internal sealed class FrontendPlan(
             if (change.New is { } frontend)
             {
                 var owner = OwnerOf(frontend);
-                var flows = ToPlannedFlows(ServiceFlows.For(network, frontend, _hostAddresses, causeSet, scope));
+                var flows = ToPlannedFlows(ServiceFlows.For(network, frontend, _hostAddresses, ownerId, scope));
                 // Most changes are endpoint changes, which affect only groups.
                 if (!changed.TryGetValue(owner, out var existing) || !existing.SequenceEqual(flows))
                     changed[owner] = flows;
@@ -61,7 +61,7 @@ internal sealed class FrontendPlan(
         _portCounts[address] = before + delta;
         if (before == 0)
         {
-            plan[OwnerOf(address)] = ToPlannedFlows([ServiceFlows.RejectUnknownPorts(network, address, causeSet)]);
+            plan[OwnerOf(address)] = ToPlannedFlows([ServiceFlows.RejectUnknownPorts(network, address, ownerId)]);
         }
         else if (before + delta == 0)
         {
@@ -71,7 +71,7 @@ internal sealed class FrontendPlan(
     }
 
     private ImmutableArray<Flow> HostFlows() => scope != ServiceScope.All ? []
-        : HostServiceFlows.For(network, _hostAddresses.Where(a => nodePorts.IsEmpty || nodePorts.Any(block => block.Contains(a))).Order(), causeSet);
+        : HostServiceFlows.For(network, _hostAddresses.Where(a => nodePortCidrs.IsEmpty || nodePortCidrs.Any(block => block.Contains(a))).Order(), ownerId);
 
     /// <summary>The frontend that a flow owner stands for; null if it stands for none.</summary>
     public static ServiceFrontend? FrontendOf(PersistenceId owner, ServiceState services) =>

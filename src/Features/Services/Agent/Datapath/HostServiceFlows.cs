@@ -18,18 +18,18 @@ namespace Fabric.Services.Agent;
 public static class HostServiceFlows
 {
     /// <summary>The flows that all Services share. Deterministic: equal input gives equal flows in equal order.</summary>
-    /// <param name="nodePorts">The node addresses on which node ports are open.</param>
-    public static ImmutableArray<Flow> For(NetworkParameters network, IEnumerable<IpAddress> nodePorts, ulong causeSet)
+    /// <param name="nodePortAddresses">The node addresses on which node ports are open.</param>
+    public static ImmutableArray<Flow> For(NetworkParameters network, IEnumerable<IpAddress> nodePortAddresses, ulong ownerId)
     {
         ArgumentNullException.ThrowIfNull(network);
-        ArgumentNullException.ThrowIfNull(nodePorts);
+        ArgumentNullException.ThrowIfNull(nodePortAddresses);
         if (network.Gateway is not { } gateway)
             return [];
-        var cookie = new Cookie(ServicesFeature.FlowKind, causeSet);
+        var cookie = new Cookie(ServicesFeature.FlowKind, ownerId);
         var flows = ImmutableArray.CreateBuilder<Flow>();
-        foreach (var address in nodePorts)
+        foreach (var address in nodePortAddresses)
         {
-            Add(PipelineTable.Conntrack, ServicePriority.Conntrack.OwnAddress, Match.Any.FromSource(PacketSource.Pod).InNetwork(network).To(address),
+            Add(PipelineTable.Conntrack, ServicePriority.Conntrack.NodeAddress, Match.Any.FromSource(PacketSource.Pod).InNetwork(network).To(address),
                 Goto(ServiceLayout.NodePortTable));
         }
         foreach (var v6 in gateway.PodCidrs.Select(block => block.IsV6).Distinct().Order())
@@ -42,7 +42,7 @@ public static class HostServiceFlows
         {
             var (family, client) = (Family(v6), ServicePortal.SnatAddress(v6));
             var host = family.FromSource(PacketSource.Gateway);
-            Add(PipelineTable.Conntrack, ServicePriority.Conntrack.OwnReply, Match.Any.FromSource(PacketSource.Gateway).InNetwork(network).To(client),
+            Add(PipelineTable.Conntrack, ServicePriority.Conntrack.HairpinReply, Match.Any.FromSource(PacketSource.Gateway).InNetwork(network).To(client),
                 FlowAction.Load(ServiceLayout.HostReply, 1), Masquerade(NatAction.Existing));
             Add(ServiceLayout.NodePortTable, ServicePriority.NodePort.Track, family, ServiceGroups.Track);
             if (network.IsUserspace)
@@ -60,7 +60,7 @@ public static class HostServiceFlows
             if (!v6)
             {
                 Add(ServiceLayout.SourceTable, ServicePriority.ServiceSource.Error, reply.CtState(CtStates.Rel | CtStates.Rpl | CtStates.Trk),
-                    [FlowAction.SetField(OxmField.IpSrc, client.ToNet()), .. reverseDnat]);
+                    [FlowAction.SetField(OxmField.IpSrc, client.ToIPAddress()), .. reverseDnat]);
             }
             Add(ServiceLayout.SourceTable, ServicePriority.ServiceSource.Reply, reply, [.. reverseDnat]);
             Add(ServiceLayout.SourceTable, ServicePriority.ServiceSource.Unsolicited, family.Reg(ServiceLayout.HostReply, 1));
@@ -86,11 +86,11 @@ public static class HostServiceFlows
             foreach (var block in network.ClusterCidrs.Where(block => block.IsV6 == v6))
             {
                 Add(table, ServicePriority.EndpointConntrack.ErrorToPeer, error.To(block),
-                    FlowAction.SetField(source, gatewayIp.ToNet()), FlowAction.Load(ServiceLayout.Masqueraded, 1), translate);
+                    FlowAction.SetField(source, gatewayIp.ToIPAddress()), FlowAction.Load(ServiceLayout.Masqueraded, 1), translate);
                 Add(table, ServicePriority.EndpointConntrack.NodeToPeer, host.Reg(RegisterLayout.FromNode, 1).To(block), [.. TrackTranslated]);
-                Add(table, ServicePriority.EndpointConntrack.OutsideToPeer, host.To(block), FlowAction.Load(ServiceLayout.Masqueraded, 1), SnatTo(gatewayIp));
+                Add(table, ServicePriority.EndpointConntrack.ExternalToPeer, host.To(block), FlowAction.Load(ServiceLayout.Masqueraded, 1), SnatTo(gatewayIp));
             }
-            Add(table, ServicePriority.EndpointConntrack.ErrorToHost, error, FlowAction.SetField(source, client.ToNet()), translate);
+            Add(table, ServicePriority.EndpointConntrack.ErrorToHost, error, FlowAction.SetField(source, client.ToIPAddress()), translate);
             Add(table, ServicePriority.EndpointConntrack.HostToHost, host, SnatTo(client));
         }
 
@@ -109,15 +109,15 @@ public static class HostServiceFlows
     /// The flows of one frontend for its node port and for its addresses other than the ClusterIP. The node itself gets endpoints by the policy for in-cluster
     /// clients, and external clients by the external traffic policy.
     /// </summary>
-    /// <param name="own">The host's addresses. A source range that contains one of them allows the node itself.</param>
-    public static IEnumerable<Flow> For(NetworkParameters network, ServiceFrontend frontend, IReadOnlySet<IpAddress> own, ulong causeSet)
+    /// <param name="hostAddresses">The host's addresses. A source range that contains one of them allows the node itself.</param>
+    public static IEnumerable<Flow> For(NetworkParameters network, ServiceFrontend frontend, IReadOnlySet<IpAddress> hostAddresses, ulong ownerId)
     {
         ArgumentNullException.ThrowIfNull(network);
         ArgumentNullException.ThrowIfNull(frontend);
-        ArgumentNullException.ThrowIfNull(own);
+        ArgumentNullException.ThrowIfNull(hostAddresses);
         if (!FrontendGroups.IsExternal(frontend))
             yield break;
-        var cookie = new Cookie(ServicesFeature.FlowKind, causeSet);
+        var cookie = new Cookie(ServicesFeature.FlowKind, ownerId);
         var to = Family(frontend.IsV6).InNetwork(network).NwProto(frontend.Protocol);
         if (frontend.NodePort != 0)
         {
@@ -134,7 +134,7 @@ public static class HostServiceFlows
         var restricted = frontend.Portal(isRestricted: true);
         var toRestricted = host.To(restricted.Address).TpDst(restricted.Port);
         // The gateway's addresses are in the pod CIDR, and a source range that covers the pods is not meant to allow the nodes.
-        if (own.Except(network.Gateway?.Addresses ?? []).Any(address => ranges.Any(range => range.Contains(address))))
+        if (hostAddresses.Except(network.Gateway?.Addresses ?? []).Any(address => ranges.Any(range => range.Contains(address))))
         {
             yield return Flow(cookie, PipelineTable.Conntrack, ServicePriority.Conntrack.SourceRange, toRestricted.Reg(RegisterLayout.FromNode, 1),
                 [.. Enter(TrafficPolicy.Cluster)]);
@@ -169,9 +169,9 @@ public static class HostServiceFlows
     private static ActionList TrackTranslated => [FlowAction.Load(RegisterLayout.Translated, 1), ServiceGroups.Track];
 
     private static Flow ToLocalPods(Cidr block, Cookie cookie) => Flow(cookie, ServiceLayout.EndpointConntrackTable,
-        ServicePriority.EndpointConntrack.HostToOwnPod, Family(block.IsV6).FromSource(PacketSource.Gateway).To(block), [.. TrackTranslated]);
+        ServicePriority.EndpointConntrack.HostToLocalPod, Family(block.IsV6).FromSource(PacketSource.Gateway).To(block), [.. TrackTranslated]);
 
-    private static FlowAction SnatTo(IpAddress source) => Masquerade(NatAction.Src(source.ToNet()), isNew: true);
+    private static FlowAction SnatTo(IpAddress source) => Masquerade(NatAction.Src(source.ToIPAddress()), isNew: true);
 
     private static FlowAction Masquerade(NatAction nat, bool isNew = false) => FlowAction.Ct(
         commit: isNew, zone: ServiceLayout.MasqueradeZone, table: (byte)ServiceLayout.SourceTable, nat: nat,

@@ -19,8 +19,8 @@ internal static class ServiceConnections
         select new CtFlush
         {
             Zone = ServiceLayout.ServiceZone, Protocol = PortRange.Udp,
-            Original = new CtTuple { Destination = address.Address.ToNet(), DestinationPort = old.Port },
-            Reply = new CtTuple { Source = removed.Address.ToNet(), SourcePort = removed.Port },
+            Original = new CtTuple { Destination = address.Address.ToIPAddress(), DestinationPort = old.Port },
+            Reply = new CtTuple { Source = removed.Address.ToIPAddress(), SourcePort = removed.Port },
         }).Concat(scope == ServiceScope.All && FrontendGroups.IsExternal(old) ? ForPortals(old, change.New) : []);
 
     /// <summary>The same for connections to a node port or, through the host, to a portal (the DNAT target for addresses other than the ClusterIP).</summary>
@@ -36,8 +36,8 @@ internal static class ServiceConnections
                select new CtFlush
                {
                    Zone = ServiceLayout.ServiceZone, Protocol = PortRange.Udp,
-                   Original = new CtTuple { Destination = destination.Address?.ToNet(), DestinationPort = destination.Port },
-                   Reply = new CtTuple { Source = removed.Address.ToNet(), SourcePort = removed.Port },
+                   Original = new CtTuple { Destination = destination.Address?.ToIPAddress(), DestinationPort = destination.Port },
+                   Reply = new CtTuple { Source = removed.Address.ToIPAddress(), SourcePort = removed.Port },
                };
     }
 }

@@ -8,8 +8,8 @@ using Fabric.Ovs.OpenFlow;
 namespace Fabric.Services.Agent;
 
 /// <summary>The flows of Services, and the groups that choose their endpoints.</summary>
-/// <param name="nodePorts">The node addresses on which node ports are open, if the bridge serves them; empty: all.</param>
-public sealed class ServiceFlowSource(ImmutableArray<Cidr> nodePorts) : IFlowSource, IRefusalSource
+/// <param name="nodePortCidrs">The node addresses on which node ports are open, if the bridge serves them; empty: all.</param>
+public sealed class ServiceFlowSource(ImmutableArray<Cidr> nodePortCidrs) : IFlowSource, IRefusalSource
 {
     private readonly AffinityTimeouts _affinityTimeouts = new();
     private FrontendPlan? _frontends;
@@ -24,7 +24,7 @@ public sealed class ServiceFlowSource(ImmutableArray<Cidr> nodePorts) : IFlowSou
     {
         _scope = state.Services.Scope;
         _frontends = _scope == ServiceScope.Off ? null : new FrontendPlan(
-            state.Bridge.Configured!, network, state.Agent is { } agent ? FlowPlan.OwnerIdOf(ServiceEvents.Stream(agent.Node)) : 0, _scope, nodePorts);
+            state.Bridge.Configured!, network, state.Agent is { } agent ? FlowPlan.OwnerIdOf(ServiceEvents.Stream(agent.Node)) : 0, _scope, nodePortCidrs);
     }
 
     public Plan Update(Plan plan, NodeState state) => _frontends?.Update(plan, state.Services) ?? plan;
@@ -34,10 +34,10 @@ public sealed class ServiceFlowSource(ImmutableArray<Cidr> nodePorts) : IFlowSou
     public IEnumerable<Flow> ForPod(NetworkParameters network, PodEndpoint pod) =>
         _frontends is null ? [] : [.. ServiceFlows.ForPod(network, pod), .. _scope == ServiceScope.All ? HostServiceFlows.ForPod(network, pod) : []];
 
-    public IEnumerable<GroupUpdate> DiffGroups(NodeState before, NodeState now)
+    public IEnumerable<GroupUpdate> DiffGroups(NodeState before, NodeState after)
     {
-        var scope = now.Services.Scope;
-        return ServedServices(now).ChangesSince(ServedServices(before)).Select(change =>
+        var scope = after.Services.Scope;
+        return ServedServices(after).ChangesSince(ServedServices(before)).Select(change =>
             new GroupUpdate(FrontendPlan.OwnerOf(change.New ?? change.Old!), GroupsOf(change.Old), GroupsOf(change.New))
             {
                 StaleConnections = ServiceConnections.StaleAfter(change, scope),

@@ -17,12 +17,12 @@ public static class ServiceFlows
     private static readonly IpAddress[] s_hairpinSources = [IpAddress.Parse("169.254.1.2"), IpAddress.Parse("100::2")];
 
     /// <summary>The flows that all Services share. Deterministic: equal input gives equal flows in equal order.</summary>
-    public static ImmutableArray<Flow> For(NetworkParameters network, ulong causeSet)
+    public static ImmutableArray<Flow> For(NetworkParameters network, ulong ownerId)
     {
         ArgumentNullException.ThrowIfNull(network);
         if (network.Gateway is not { } gateway)
             return [];
-        var cookie = new Cookie(ServicesFeature.FlowKind, causeSet);
+        var cookie = new Cookie(ServicesFeature.FlowKind, ownerId);
         var flows = ImmutableArray.CreateBuilder<Flow>();
         Add(ServiceLayout.ConntrackTable, ServicePriority.ServiceConntrack.Invalid, Match.Any.CtState(CtStates.Inv | CtStates.Trk));
         Add(ServiceLayout.ConntrackTable, ServicePriority.ServiceConntrack.Preexisting,
@@ -51,12 +51,12 @@ public static class ServiceFlows
                 family.NwProto(PortRange.Tcp).Reg(ServiceLayout.ZoneChecked, 0).CtState(CtStates.New | CtStates.Trk).TcpFlags(0, TcpFlag.Syn),
                 FlowAction.Load(ServiceLayout.ZoneChecked, 1), FlowAction.Ct(zoneField: RegisterLayout.Zone, table: (byte)ServiceLayout.ConntrackTable));
             var (source, target) = v6 ? (OxmField.Ipv6Src, OxmField.Ipv6Dst) : (OxmField.IpSrc, OxmField.IpDst);
-            Add(PipelineTable.Conntrack, ServicePriority.Conntrack.OwnReply,
+            Add(PipelineTable.Conntrack, ServicePriority.Conntrack.HairpinReply,
                 Match.Any.FromSource(PacketSource.Pod).InNetwork(network).To(s_hairpinSources[v6 ? 1 : 0]),
                 FlowAction.Move(source, target), Translate(ServiceLayout.EndpointConntrackTable));
             flows.AddRange(ServiceLookupFlows.For(network, cookie, v6));
             flows.AddRange(SourcePortFlows.For(network, cookie, v6));
-            Add(ServiceLayout.EndpointConntrackTable, ServicePriority.EndpointConntrack.OwnReply, family.CtState(CtStates.Rpl | CtStates.Trk),
+            Add(ServiceLayout.EndpointConntrackTable, ServicePriority.EndpointConntrack.HairpinReply, family.CtState(CtStates.Rpl | CtStates.Trk),
                 FlowAction.Move(OxmField.EthSrc, OxmField.EthDst), FlowAction.SetField(OxmField.EthSrc, network.VirtualMac.Bits), FlowAction.ToInPort);
             Add(ServiceLayout.EndpointConntrackTable, ServicePriority.EndpointConntrack.Track, family,
                 FlowAction.Load(RegisterLayout.Translated, 1), ServiceGroups.Track);
@@ -115,7 +115,7 @@ public static class ServiceFlows
             [
                 Flow(cookie, ServiceLayout.EndpointConntrackTable, ServicePriority.EndpointConntrack.Hairpin, fromPod.To(address),
                 [
-                    FlowAction.SetField(address.IsV6 ? OxmField.Ipv6Src : OxmField.IpSrc, hairpinSource.ToNet()),
+                    FlowAction.SetField(address.IsV6 ? OxmField.Ipv6Src : OxmField.IpSrc, hairpinSource.ToIPAddress()),
                     .. PodFlows.SetMacs(network, pod), FlowAction.ToInPort,
                 ]),
                 SourcePortFlows.RemapPort(fromPod, address, cookie),
@@ -127,21 +127,21 @@ public static class ServiceFlows
     /// <summary>
     /// The flows of one frontend: one per address and one per group, regardless of its endpoints. With session affinity, also one per endpoint.
     /// </summary>
-    /// <param name="own">
+    /// <param name="hostAddresses">
     /// The host's addresses. A Service address that the host also has is left to the host. If the bridge serves all clients, this applies only to ClusterIPs:
     /// the other addresses are usually on the host's interfaces, and the Service takes just one port of them.
     /// </param>
     public static ImmutableArray<Flow> For(
-        NetworkParameters network, ServiceFrontend frontend, IReadOnlySet<IpAddress> own, ulong causeSet, ServiceScope scope = ServiceScope.Pods)
+        NetworkParameters network, ServiceFrontend frontend, IReadOnlySet<IpAddress> hostAddresses, ulong ownerId, ServiceScope scope = ServiceScope.Pods)
     {
         ArgumentNullException.ThrowIfNull(network);
         ArgumentNullException.ThrowIfNull(frontend);
-        ArgumentNullException.ThrowIfNull(own);
-        var cookie = new Cookie(ServicesFeature.FlowKind, causeSet);
+        ArgumentNullException.ThrowIfNull(hostAddresses);
+        var cookie = new Cookie(ServicesFeature.FlowKind, ownerId);
         var flows = ImmutableArray.CreateBuilder<Flow>();
         var isForAll = scope == ServiceScope.All;
         var toPort = Family(frontend.IsV6).InNetwork(network).NwProto(frontend.Protocol).TpDst(frontend.Port);
-        foreach (var address in frontend.Addresses.Where(a => isForAll && a.Kind != ServiceAddressKind.Cluster || !own.Contains(a.Address)))
+        foreach (var address in frontend.Addresses.Where(a => isForAll && a.Kind != ServiceAddressKind.Cluster || !hostAddresses.Contains(a.Address)))
         {
             var to = toPort.To(address.Address);
             to = isForAll && address.Kind == ServiceAddressKind.Cluster ? to.FromPodOrHost() : to.FromSource(PacketSource.Pod);
@@ -156,7 +156,7 @@ public static class ServiceFlows
             flows.Add(Flow(cookie, PipelineTable.Conntrack, ServicePriority.Conntrack.Frontend, to));
         }
         if (isForAll)
-            flows.AddRange(HostServiceFlows.For(network, frontend, own, causeSet));
+            flows.AddRange(HostServiceFlows.For(network, frontend, hostAddresses, ownerId));
         foreach (var policy in FrontendGroups.PoliciesOf(frontend, scope))
         {
             var group = ServiceGroups.IdOf(frontend, policy);
@@ -174,8 +174,8 @@ public static class ServiceFlows
     }
 
     /// <summary>Refuses connections to the ports of a ClusterIP that no frontend has.</summary>
-    internal static Flow RejectUnknownPorts(NetworkParameters network, IpAddress clusterIp, ulong causeSet) => Flow(
-        new Cookie(ServicesFeature.FlowKind, causeSet), PipelineTable.Conntrack, ServicePriority.Conntrack.UnknownPort,
+    internal static Flow RejectUnknownPorts(NetworkParameters network, IpAddress clusterIp, ulong ownerId) => Flow(
+        new Cookie(ServicesFeature.FlowKind, ownerId), PipelineTable.Conntrack, ServicePriority.Conntrack.UnknownPort,
         Match.Any.FromPodOrHost().InNetwork(network).To(clusterIp), FlowAction.Load(ServiceLayout.Refused, 1), ServiceGroups.Track);
 
     /// <summary>The actions that start processing a packet to a Service.</summary>

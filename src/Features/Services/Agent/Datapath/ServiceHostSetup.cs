@@ -23,7 +23,7 @@ public sealed record ServiceHostSetup(
 
     public IEnumerable<Cidr> GatewayRoutes => Mappings is null ? [] : [.. GatewayLayout.ServiceDestinations(ServiceCidrs)];
 
-    public static HostSetupFactory CreateFeature(
+    public static HostSetupFactory CreateFactory(
         ImmutableArray<Cidr> serviceCidrs, ImmutableArray<Cidr> nodePortCidrs, bool hasLocalhostPorts, int minConntrackEntries)
     {
         var mappings = new HostMappings();
@@ -44,7 +44,7 @@ public sealed record ServiceHostSetup(
             OwnMappings = [.. mappings.Where(m => m.HostTarget is not null).Select(m => MappingOf(m.ForHostClients()))],
             HasLocalhostPorts = HasLocalhostPorts,
             NodePortNetworks = [.. NodePortCidrs.Select(GatewayDevice.ToNetwork)],
-            Masqueraded = [ServicePortal.SnatAddress(false).ToNet(), ServicePortal.SnatAddress(true).ToNet()],
+            Masqueraded = [ServicePortal.SnatAddress(false).ToIPAddress(), ServicePortal.SnatAddress(true).ToIPAddress()],
         },
     };
 
@@ -60,8 +60,8 @@ public sealed record ServiceHostSetup(
     {
         Protocol = mapping.Protocol switch { PortRange.Tcp => "tcp", PortRange.Udp => "udp", _ => "sctp" },
         Port = mapping.Port,
-        Address = mapping.Address?.ToNet(),
-        Target = mapping.Target.ToNet(),
+        Address = mapping.Address?.ToIPAddress(),
+        Target = mapping.Target.ToIPAddress(),
         TargetPort = mapping.TargetPort,
     };
 }

@@ -33,9 +33,9 @@ internal static class ServiceLookupFlows
             firstPass.UnknownMidStream().Reg(RegisterLayout.Translated, 0).Reg(ServiceLayout.ZoneChecked, 0),
                 [FlowAction.Load(ServiceLayout.Refused, 0), .. lookUp]);
         var secondPass = family.Reg(ServiceLayout.LookedUp, 1);
-        yield return Flow(cookie, PipelineTable.Conntrack, ServicePriority.Conntrack.Found, secondPass.CtState(CtStates.Est | CtStates.Trk, CtStates.Rpl),
+        yield return Flow(cookie, PipelineTable.Conntrack, ServicePriority.Conntrack.LookupHit, secondPass.CtState(CtStates.Est | CtStates.Trk, CtStates.Rpl),
             ServiceFlows.Translate(ServiceLayout.EndpointConntrackTable));
-        yield return Flow(cookie, PipelineTable.Conntrack, ServicePriority.Conntrack.Found, secondPass.CtState(CtStates.Rel | CtStates.Trk, CtStates.Rpl),
+        yield return Flow(cookie, PipelineTable.Conntrack, ServicePriority.Conntrack.LookupHit, secondPass.CtState(CtStates.Rel | CtStates.Trk, CtStates.Rpl),
             TranslateError(ServiceLayout.ServiceZone, ServiceLayout.EndpointConntrackTable));
     }
 

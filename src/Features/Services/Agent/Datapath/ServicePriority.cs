@@ -9,13 +9,13 @@ internal static class ServicePriority
     public static class Conntrack
     {
         public const ushort HairpinFragment = 310;
-        public const ushort OwnReply = 300;
+        public const ushort HairpinReply = 300;
         public const ushort Reorder = 260;
         public const ushort LookUp = 250;
-        public const ushort Found = 240;
+        public const ushort LookupHit = 240;
         public const ushort SourceRange = 210;
         public const ushort Frontend = 200;
-        public const ushort OwnAddress = 150;
+        public const ushort NodeAddress = 150;
         public const ushort FirstFragment = 145;
         public const ushort UnknownPort = 140;
     }
@@ -68,13 +68,13 @@ internal static class ServicePriority
 
     public static class EndpointConntrack
     {
-        public const ushort OwnReply = 300;
+        public const ushort HairpinReply = 300;
         public const ushort HairpinFragment = 210;
         public const ushort Hairpin = 200;
-        public const ushort HostToOwnPod = 190;
+        public const ushort HostToLocalPod = 190;
         public const ushort ErrorToPeer = 185;
         public const ushort NodeToPeer = 180;
-        public const ushort OutsideToPeer = 170;
+        public const ushort ExternalToPeer = 170;
         public const ushort ErrorToHost = 165;
         public const ushort HostToHost = 160;
         public const ushort Track = 100;
@@ -109,8 +109,8 @@ internal static class ServicePriority
     }
 
     internal static Reservations ServicePriorities(this Reservations reservations) => reservations
-        .Priorities(PipelineTable.Conntrack, Conntrack.HairpinFragment, Conntrack.OwnReply, Conntrack.Reorder, Conntrack.LookUp, Conntrack.Found,
-            Conntrack.SourceRange, Conntrack.Frontend, Conntrack.OwnAddress, Conntrack.FirstFragment, Conntrack.UnknownPort)
+        .Priorities(PipelineTable.Conntrack, Conntrack.HairpinFragment, Conntrack.HairpinReply, Conntrack.Reorder, Conntrack.LookUp, Conntrack.LookupHit,
+            Conntrack.SourceRange, Conntrack.Frontend, Conntrack.NodeAddress, Conntrack.FirstFragment, Conntrack.UnknownPort)
         .Priorities(ServiceLayout.NodePortTable, NodePort.Frontend, NodePort.FirstFragment, NodePort.Track)
         .Priorities(PipelineTable.ConntrackState, ConntrackState.LookUp, ConntrackState.RefusedToHost, ConntrackState.PortClash, ConntrackState.PortLookUp)
         .Priorities(ServiceLayout.SourcePortTable, SourcePort.Change, SourcePort.Changed, SourcePort.Unchanged)
@@ -119,8 +119,8 @@ internal static class ServicePriority
         .Priorities(ServiceLayout.AffinityTable, ServiceAffinity.Learned)
         .Priorities(ServiceLayout.LoadBalanceTable, ServiceLoadBalance.Affinity, ServiceLoadBalance.Choose)
         .Priorities(ServiceLayout.EndpointDnatTable, EndpointDnat.Endpoint)
-        .Priorities(ServiceLayout.EndpointConntrackTable, EndpointConntrack.OwnReply, EndpointConntrack.HairpinFragment, EndpointConntrack.Hairpin,
-            EndpointConntrack.HostToOwnPod, EndpointConntrack.ErrorToPeer, EndpointConntrack.NodeToPeer, EndpointConntrack.OutsideToPeer,
+        .Priorities(ServiceLayout.EndpointConntrackTable, EndpointConntrack.HairpinReply, EndpointConntrack.HairpinFragment, EndpointConntrack.Hairpin,
+            EndpointConntrack.HostToLocalPod, EndpointConntrack.ErrorToPeer, EndpointConntrack.NodeToPeer, EndpointConntrack.ExternalToPeer,
             EndpointConntrack.ErrorToHost, EndpointConntrack.HostToHost, EndpointConntrack.Track)
         .Priorities(ServiceLayout.SourceTable, ServiceSource.Error, ServiceSource.Reply, ServiceSource.Unsolicited, ServiceSource.Refused,
             ServiceSource.ToPeer, ServiceSource.ToHost)

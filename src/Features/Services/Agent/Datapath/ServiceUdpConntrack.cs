@@ -27,7 +27,7 @@ internal static class ServiceUdpConntrack
         void FlushMismatched(ImmutableArray<ServiceMapping> mappings)
         {
             var hostAddresses = host.Netlink.ListAddresses().Select(a => a.Address).ToHashSet();
-            var targets = mappings.Where(IsUdp).ToDictionary(m => (m.Address?.ToNet(), m.Target.IsV6, m.Port));
+            var targets = mappings.Where(IsUdp).ToDictionary(m => (m.Address?.ToIPAddress(), m.Target.IsV6, m.Port));
             connections.ForgetDatagrams((original, replySource) =>
             {
                 var (isV6, port) = (original.AddressFamily == System.Net.Sockets.AddressFamily.InterNetworkV6, (ushort)original.Port);
@@ -36,7 +36,7 @@ internal static class ServiceUdpConntrack
                 var hasNodePorts = IPAddress.IsLoopback(original.Address) ? setup.HasLocalhostPorts && !isV6 : hostAddresses.Contains(original.Address);
                 return targets.TryGetValue((original.Address, isV6, port), out var mapping)
                     || hasNodePorts && targets.TryGetValue((null, isV6, port), out mapping)
-                    ? !replySource.Equals(mapping.Target.ToNet()) && !replySource.Equals(mapping.ForHostClients().Target.ToNet())
+                    ? !replySource.Equals(mapping.Target.ToIPAddress()) && !replySource.Equals(mapping.ForHostClients().Target.ToIPAddress())
                     : IsPortal(replySource) && !IsPortal(original.Address);
             });
         }

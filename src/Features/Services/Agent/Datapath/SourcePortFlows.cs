@@ -38,7 +38,7 @@ internal static class SourcePortFlows
         client.Reg(ServiceLayout.PortChecked, 0),
         FlowAction.Load(ServiceLayout.PortChecked, 1),
         FlowAction.Ct(commit: true, zone: ServiceLayout.MasqueradeZone, table: (byte)ServiceLayout.SourcePortTable,
-            nat: NatAction.Src(address.ToNet(), portMin: FirstPort, portMax: LastPort, flags: NatFlags.Random),
+            nat: NatAction.Src(address.ToIPAddress(), portMin: FirstPort, portMax: LastPort, flags: NatFlags.Random),
             exec: [FlowAction.Move(RegisterLayout.Translated, ServiceLayout.CtToService)]));
 
     private static IEnumerable<Flow> DetectClashes(Match clients, Cookie cookie)

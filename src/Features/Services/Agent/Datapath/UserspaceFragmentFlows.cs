@@ -41,9 +41,9 @@ internal static class UserspaceFragmentFlows
     {
         var sent = Match.Any.From(pod.Port).From(address).IpFrag(IpFragment.Yes);
         yield return Flow(cookie, PipelineTable.Conntrack, ServicePriority.Conntrack.HairpinFragment, sent.To(hairpinSource),
-            Commit(NatAction.Dst(address.ToNet())), ServiceFlows.Translate(ServiceLayout.EndpointConntrackTable));
+            Commit(NatAction.Dst(address.ToIPAddress())), ServiceFlows.Translate(ServiceLayout.EndpointConntrackTable));
         yield return Flow(cookie, ServiceLayout.EndpointConntrackTable, ServicePriority.EndpointConntrack.HairpinFragment, sent.To(address),
-            [Commit(NatAction.Src(hairpinSource.ToNet())), .. PodFlows.SetMacs(network, pod), FlowAction.ToInPort]);
+            [Commit(NatAction.Src(hairpinSource.ToIPAddress())), .. PodFlows.SetMacs(network, pod), FlowAction.ToInPort]);
 
         static FlowAction Commit(NatAction nat) => FlowAction.Ct(commit: true, zone: ServiceLayout.MasqueradeZone, nat: nat);
     }

@@ -129,11 +129,11 @@ internal sealed class ServiceHealth(IPEndPoint address, EventLoop loop, NodeProj
     private async Task<bool> IsHealthyAsync(CancellationToken cancellationToken) =>
         await _probe.IsResponsiveAsync(cancellationToken) && time.GetUtcNow() - _inSyncAt < SyncTimeout;
 
-    private static async Task WriteAsync<T>(HttpContext context, bool isHealthy, T answer, JsonTypeInfo<T> json)
+    private static async Task WriteAsync<T>(HttpContext context, bool isHealthy, T response, JsonTypeInfo<T> json)
     {
         context.Response.StatusCode = isHealthy ? 200 : 503;
         context.Response.ContentType = "application/json";
         context.Response.Headers.XContentTypeOptions = "nosniff";
-        await context.Response.Body.WriteAsync(JsonSerializer.SerializeToUtf8Bytes(answer, json), context.RequestAborted);
+        await context.Response.Body.WriteAsync(JsonSerializer.SerializeToUtf8Bytes(response, json), context.RequestAborted);
     }
 }

@@ -19,13 +19,13 @@ internal sealed class AddressAssigner(LeaderTerm term, bool ignoresExcludeLabel)
     private readonly ClusterEntity<ClusterAddresses.State> _addresses = term.Entities.Get(ClusterAddresses.Stream);
     private readonly ClusterEntity<AddressAssignments.State> _assignments = term.Entities.Get(AddressAssignments.Stream);
 
-    public ImmutableSortedDictionary<IpAddress, AddressAssignments.Assignment> Assignments => _assignments.State.Places;
+    public ImmutableSortedDictionary<IpAddress, AddressAssignments.Assignment> Assignments => _assignments.State.ByAddress;
 
     /// <param name="observed">Null while the objects can't be read: each address then keeps its candidate nodes.</param>
     public async Task<TimeSpan?> AssignAsync(AddressObservation? observed, CancellationToken cancellationToken)
     {
         // Clusters without address pools have no such stream.
-        if (_addresses.State.Held.IsEmpty && _assignments.State is { Nodes.IsEmpty: true, Places.IsEmpty: true })
+        if (_addresses.State.Allocations.IsEmpty && _assignments.State is { Nodes.IsEmpty: true, ByAddress.IsEmpty: true })
             return null;
         // A new leader may have to wait for Kubernetes, and must not treat addresses that it has not read as released.
         if (await term.LoadAsync(_addresses, cancellationToken) is { } loadRetry)
@@ -43,10 +43,10 @@ internal sealed class AddressAssigner(LeaderTerm term, bool ignoresExcludeLabel)
 
     private AddressAssignments.Command.Sync BuildSync(AddressObservation? observed, ImmutableSortedDictionary<NodeName, string?> members)
     {
-        var (allocated, objects) = (_addresses.State.Held, term.Nodes?.Snapshot());
-        if (observed is null || term.Nodes is not null && objects is null)
-            return new(allocated.ToImmutableSortedDictionary(h => h.Key, h => _assignments.State.Places.GetValueOrDefault(h.Key)?.Among), members);
-        var candidates = new AddressCandidates(observed, _assignments.State, members, objects, term.Interfaces, ignoresExcludeLabel);
+        var (allocated, nodeObjects) = (_addresses.State.Allocations, term.Nodes?.Snapshot());
+        if (observed is null || term.Nodes is not null && nodeObjects is null)
+            return new(allocated.ToImmutableSortedDictionary(h => h.Key, h => _assignments.State.ByAddress.GetValueOrDefault(h.Key)?.Candidates), members);
+        var candidates = new AddressCandidates(observed, _assignments.State, members, nodeObjects, term.Interfaces, ignoresExcludeLabel);
         var found = allocated.ToDictionary(h => h.Key, h => candidates.Find(h.Key, h.Value));
         return new(found.ToImmutableSortedDictionary(f => f.Key, f => f.Value.Candidates), members)
         {
@@ -56,9 +56,9 @@ internal sealed class AddressAssigner(LeaderTerm term, bool ignoresExcludeLabel)
 
     private ImmutableSortedDictionary<NodeName, string?> EligibleNodes(ImmutableHashSet<NodeName> downAgents)
     {
-        var (objects, excludedReason) = (term.Nodes?.Snapshot(), AddressCandidates.ExcludeLabelReason);
+        var (nodeObjects, excludedReason) = (term.Nodes?.Snapshot(), AddressCandidates.ExcludeLabelReason);
         // The label concerns LoadBalancer IPs only, so it excludes a node altogether only while there are no other addresses.
-        var labelExcludesNode = !ignoresExcludeLabel && _addresses.State.Held.Values.All(AddressCandidates.IsLoadBalancerIp);
+        var labelExcludesNode = !ignoresExcludeLabel && _addresses.State.Allocations.Values.All(AddressCandidates.IsLoadBalancerIp);
         return term.Members.Members.Values.ToImmutableSortedDictionary(m => m.Node, m =>
             m.IsDrained ? "it is drained"
             : m.State == MemberState.Joining ? "it is joining"
@@ -68,8 +68,8 @@ internal sealed class AddressAssigner(LeaderTerm term, bool ignoresExcludeLabel)
             : null);
 
         // Until the Node objects have been read, the previous leader's result applies.
-        bool HasExcludeLabel(NodeName node) => objects is null
-            ? _assignments.State.Barred.GetValueOrDefault(node) == excludedReason
-            : objects.GetValueOrDefault(node)?.IsExcludedFromLoadBalancing == true;
+        bool HasExcludeLabel(NodeName node) => nodeObjects is null
+            ? _assignments.State.Ineligible.GetValueOrDefault(node) == excludedReason
+            : nodeObjects.GetValueOrDefault(node)?.IsExcludedFromLoadBalancing == true;
     }
 }

@@ -7,9 +7,9 @@ namespace Fabric.VirtualIps.Agent;
 /// <summary>Finds the nodes that may announce each address, by its pool's selectors, the nodes' networks and labels, and its Services' endpoints.</summary>
 /// <remarks>An instance is used for one reconciliation pass.</remarks>
 /// <param name="members">Null for a node that may announce addresses; else why it may not.</param>
-/// <param name="objects">Null outside Kubernetes.</param>
+/// <param name="nodeObjects">Null outside Kubernetes.</param>
 internal sealed class AddressCandidates(AddressObservation observed, AddressAssignments.State assignments, ImmutableSortedDictionary<NodeName, string?> members,
-    ImmutableSortedDictionary<NodeName, NodeObservation>? objects, ClusterInterfaces interfaces, bool ignoresExcludeLabel)
+    ImmutableSortedDictionary<NodeName, NodeObservation>? nodeObjects, ClusterInterfaces interfaces, bool ignoresExcludeLabel)
 {
     public const string ExcludeLabelReason = $"its Node object has the label {NodeObservation.ExcludeLabel}";
 
@@ -27,7 +27,7 @@ internal sealed class AddressCandidates(AddressObservation observed, AddressAssi
     private sealed record Eligibility(ImmutableSortedSet<NodeName> Nodes, ImmutableSortedDictionary<NodeName, string> Ineligible, bool IsUnrestricted);
 
     public static bool IsLoadBalancerIp(ImmutableArray<ClusterAddresses.VirtualIpAllocation> allocations) =>
-        allocations.All(use => use.Holder.Kind == Fabric.Kubernetes.ServiceObject.Resource.Kind);
+        allocations.All(allocation => allocation.Owner.Kind == Fabric.Kubernetes.ServiceObject.Resource.Kind);
 
     /// <returns>The only nodes that may announce the address, or null for all.</returns>
     public (ImmutableArray<NodeName>? Candidates, AddressAssignments.Details Details) Find(
@@ -35,10 +35,10 @@ internal sealed class AddressCandidates(AddressObservation observed, AddressAssi
     {
         var pool = observed.Pools.Where(p => p.Ref.Name == allocations[0].Pool)
             .Concat(observed.Pools.Where(p => p.Ranges.Any(r => r.Contains(address)))).FirstOrDefault();
-        var claims = allocations.Select(u => _claims.GetValueOrDefault(u.Holder.Uid)).OfType<AddressClaim>().ToList();
+        var claims = allocations.Select(u => _claims.GetValueOrDefault(u.Owner.Uid)).OfType<AddressClaim>().ToList();
         var eligible = EligibleFor(pool, interfaces.SubnetOf(address), IsLoadBalancerIp(allocations));
         var local = NodesWithEndpoints(claims, address.IsV6);
-        var before = assignments.Places.GetValueOrDefault(address);
+        var before = assignments.ByAddress.GetValueOrDefault(address);
         var candidates = eligible.IsUnrestricted && !eligible.Nodes.IsEmpty ? local
             : Sample(local is { } only ? eligible.Nodes.Intersect(only) : eligible.Nodes, address, before);
         var moveReason = before?.Node is { } node ? eligible.Ineligible.GetValueOrDefault(node) : null;
@@ -80,7 +80,7 @@ internal sealed class AddressCandidates(AddressObservation observed, AddressAssi
 
     private string? IneligibleReason(NodeName node, PoolObservation? pool, Cidr? subnet, bool isForService)
     {
-        var (nodeObject, nics) = (objects?.GetValueOrDefault(node), interfaces.InterfacesOf(node));
+        var (nodeObject, nics) = (nodeObjects?.GetValueOrDefault(node), interfaces.InterfacesOf(node));
         if (pool?.NodeSelector?.Matches(nodeObject?.Labels) == false)
             return $"the nodeSelector of address pool {pool.Ref.Name} does not select it";
         if (isForService && !ignoresExcludeLabel && nodeObject?.IsExcludedFromLoadBalancing == true)
@@ -104,7 +104,7 @@ internal sealed class AddressCandidates(AddressObservation observed, AddressAssi
         if (nodes.Count <= MaxCandidates)
             return [.. nodes];
         var start = (int)(NodeLoad.Hash(address.ToString()) % nodes.Count);
-        var preferred = new[] { before?.Node }.OfType<NodeName>().Concat(before?.Among ?? []).Where(nodes.Contains)
+        var preferred = new[] { before?.Node }.OfType<NodeName>().Concat(before?.Candidates ?? []).Where(nodes.Contains)
             .Concat(Enumerable.Range(start, nodes.Count).Select(i => nodes[i % nodes.Count]));
         var healthy = preferred.Where(n => members[n] is null && !assignments.Failed.ContainsKey(n));
         return [.. (healthy.Any() ? healthy : preferred).Distinct().Take(MaxCandidates).Order()];

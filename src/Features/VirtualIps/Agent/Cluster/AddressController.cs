@@ -88,12 +88,12 @@ public sealed class AddressController(LeaderTerm term, IAddressObjects? source, 
     private async Task<TimeSpan?> ReleaseAsync(ImmutableArray<AddressClaim> claims, CancellationToken cancellationToken)
     {
         var (present, allocations) = (claims.ToDictionary(s => s.Ref.Uid, StringComparer.Ordinal), AllocationsByUid());
-        foreach (var (address, use) in allocations.SelectMany(h => h).ToList())
+        foreach (var (address, allocation) in allocations.SelectMany(h => h).ToList())
         {
-            var claim = present.GetValueOrDefault(use.Holder.Uid);
+            var claim = present.GetValueOrDefault(allocation.Owner.Uid);
             if ((claim is null ? "it was deleted, or no longer requests an address" : Evaluate(claim, allocations).ReleaseReason(address)) is not { } reason)
                 continue;
-            var release = new ClusterAddresses.Command.ReleaseIp(use.Holder, address, reason);
+            var release = new ClusterAddresses.Command.ReleaseIp(allocation.Owner, address, reason);
             if (term.RetryIfFailed(await _addresses.AskAsync(release, cancellationToken, claim?.Ref)) is { } retry)
                 return retry;
         }
@@ -145,9 +145,9 @@ public sealed class AddressController(LeaderTerm term, IAddressObjects? source, 
     private bool WouldChange(ClusterAddresses.Command command) =>
         s_addresses.Decide(_addresses.State, command, term.Time.GetUtcNow()) is not Decision.Accepted { Events.IsEmpty: true };
 
-    private ILookup<string, (IpAddress Address, ClusterAddresses.VirtualIpAllocation Allocation)> AllocationsByUid() => _addresses.State.Held
-        .SelectMany(h => h.Value.Select(use => (Address: h.Key, Allocation: use)))
-        .ToLookup(h => h.Allocation.Holder.Uid, StringComparer.Ordinal);
+    private ILookup<string, (IpAddress Address, ClusterAddresses.VirtualIpAllocation Allocation)> AllocationsByUid() => _addresses.State.Allocations
+        .SelectMany(h => h.Value.Select(allocation => (Address: h.Key, Allocation: allocation)))
+        .ToLookup(h => h.Allocation.Owner.Uid, StringComparer.Ordinal);
 
     private ClaimVerdict Evaluate(AddressClaim claim, ILookup<string, (IpAddress Address, ClusterAddresses.VirtualIpAllocation Allocation)> allocations) =>
         new(claim, _addresses.State, allocations[claim.Ref.Uid].Select(h => h.Address));

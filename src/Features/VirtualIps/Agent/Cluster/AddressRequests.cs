@@ -9,7 +9,7 @@ internal static class AddressRequests
     public static ImmutableArray<(AddressClaim Claim, ClusterAddresses.Command.AllocateIp Request)> Build(
         ImmutableArray<AddressClaim> claims, Func<AddressClaim, ClaimVerdict> evaluate)
     {
-        var published = claims.SelectMany(c => c.StatusAddresses.Select(a => (Address: a, Owner: c.Holder))).DistinctBy(p => p.Address)
+        var published = claims.SelectMany(c => c.StatusAddresses.Select(a => (Address: a, Owner: c.Owner))).DistinctBy(p => p.Address)
             .ToImmutableDictionary(p => p.Address, p => p.Owner);
         var byKey = claims.Where(c => c.Sharing is not null).ToLookup(c => c.Sharing!.Key, StringComparer.Ordinal);
         var incompatible = new Dictionary<(string Key, bool IsLocal, string Backends), ImmutableDictionary<string, bool>>();

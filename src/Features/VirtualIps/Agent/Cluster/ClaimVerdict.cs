@@ -39,7 +39,7 @@ internal sealed class ClaimVerdict(AddressClaim claim, ClusterAddresses.State st
         where claim.Fault is null || claim.IsService && published is not null
         let pools = claim.RequestedPool is null || published is not null ? claim.Pools : [.. claim.Pools.Where(p => p == claim.RequestedPool)]
         select new ClusterAddresses.Command.AllocateIp(
-            claim.Holder, isV6, pools, FirstOfFamily(claim.RequestedAddresses, isV6), published, claim.Sharing) { IsLocal = claim.IsLocal };
+            claim.Owner, isV6, pools, FirstOfFamily(claim.RequestedAddresses, isV6), published, claim.Sharing) { IsLocal = claim.IsLocal };
 
     /// <param name="refusals">Why the Service got no address, or not the one that it asks for.</param>
     public AddressClaimStatus DesiredStatus(IReadOnlyCollection<string> refusals)
@@ -60,7 +60,7 @@ internal sealed class ClaimVerdict(AddressClaim claim, ClusterAddresses.State st
     private static IpAddress? FirstOfFamily(ImmutableArray<IpAddress> addresses, bool isV6) =>
         addresses.Where(a => a.IsV6 == isV6).Select(a => (IpAddress?)a).FirstOrDefault();
 
-    private bool BelongsToClaim(IpAddress address) => _allocated.Contains(address) || state.Quarantined.GetValueOrDefault(address)?.Holder.Uid == claim.Ref.Uid;
+    private bool BelongsToClaim(IpAddress address) => _allocated.Contains(address) || state.Quarantined.GetValueOrDefault(address)?.Owner.Uid == claim.Ref.Uid;
 
     private bool IsInMatchingPool(IpAddress address) => claim.Pools.Any(p => state.Pools.GetValueOrDefault(p, []).Any(r => r.Contains(address)));
 }

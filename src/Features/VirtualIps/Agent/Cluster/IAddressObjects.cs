@@ -83,7 +83,7 @@ public record AddressClaim(ObjectRef Ref, ImmutableArray<bool> Families, Immutab
 
     public bool IsService => Ref.Kind == ServiceObject.Resource.Kind;
 
-    public AddressOwner Holder => new(Ref.Kind, Ref.Namespace, Ref.Name, Ref.Uid);
+    public AddressOwner Owner => new(Ref.Kind, Ref.Namespace, Ref.Name, Ref.Uid);
 }
 
 /// <summary>The nodes that have endpoints of each family, in the order of their names.</summary>

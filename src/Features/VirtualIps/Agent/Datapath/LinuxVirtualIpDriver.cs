@@ -101,7 +101,7 @@ public sealed class LinuxVirtualIpDriver : IVirtualIpDriver, IDisposable
             if (Add(address, link, timeLeft()) is { } fault)
                 faults.Add((address, fault.Text, fault.IsTransient));
             else if (link.IsLowerUp)
-                announceable.Add(address.ToNet());
+                announceable.Add(address.ToIPAddress());
         }
         _announcements.AnnounceDue(announceable);
         if (faults.Count > 0)
@@ -114,7 +114,7 @@ public sealed class LinuxVirtualIpDriver : IVirtualIpDriver, IDisposable
             return ("its lifetime expired before it could be added", true);
         try
         {
-            _host.ReplaceAddress(ManagedAddress.Create(link, address.ToNet(), timeLeft));
+            _host.ReplaceAddress(ManagedAddress.Create(link, address.ToIPAddress(), timeLeft));
             return null;
         }
         catch (NetlinkException e) when (address.IsV6 && e.Errno == AccessDenied)

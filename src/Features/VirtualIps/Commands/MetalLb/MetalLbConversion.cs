@@ -33,10 +33,10 @@ public sealed class MetalLbConversion(IReadOnlyCollection<JsonElement> input)
         return [.. pools, .. InstalledFeatures.Of<IMetalLbConverter>().SelectMany(feature => feature.Convert(this, converted))];
     }
 
-    public List<JsonObject> Convert(string from, string noun, string kind, Func<MetalLbObject, JsonNode> specOf)
+    public List<JsonObject> Convert(string sourceKind, string noun, string kind, Func<MetalLbObject, JsonNode> specOf)
     {
         var manifests = new List<JsonObject>();
-        foreach (var o in Objects[from])
+        foreach (var o in Objects[sourceKind])
         {
             try
             {

@@ -33,10 +33,10 @@ internal static class MetalLbFields
         from field in parent.EnumerateObject()
         let name = path + field.Name
         where !supported.Contains(name) && field.Value.GetRawText() is not ("null" or "false" or "\"\"" or "[]" or "{}")
-        from unread in supported.Any(known => known.StartsWith($"{name}.", StringComparison.Ordinal))
+        from unsupported in supported.Any(known => known.StartsWith($"{name}.", StringComparison.Ordinal))
             ? FindUnsupported(field.Value, $"{name}.", supported)
             : [name]
-        select unread;
+        select unsupported;
 
     private static JsonElement? Child(JsonElement o, string name) =>
         o.ValueKind == JsonValueKind.Object && o.TryGetProperty(name, out var child) ? child : null;

@@ -119,7 +119,7 @@ public sealed class BridgeWatchTests
             var from = _node!.Metadata.ResourceVersion!;
             await foreach (var change in Api.Api.WatchAsync(NodeObject.Resource, ObjectQuery.All, from, onAccepted: null, cancellationToken))
             {
-                if (change is not WatchEvent<NodeObject>.Put put)
+                if (change is not WatchEvent<NodeObject>.Upserted put)
                     continue;
                 _node = put.Object;
                 Marker.Wake();

@@ -76,7 +76,7 @@ internal sealed class MarkedNode
         See(page.Items.FirstOrDefault());
         await foreach (var change in Api.Api.WatchAsync(NodeObject.Resource, ObjectQuery.All, page.ResourceVersion, onAccepted: null, _ending.Token))
         {
-            if (change is WatchEvent<NodeObject>.Put put)
+            if (change is WatchEvent<NodeObject>.Upserted put)
                 See(put.Object);
         }
     }

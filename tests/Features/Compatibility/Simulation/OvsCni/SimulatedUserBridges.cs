@@ -90,10 +90,10 @@ internal sealed class SimulatedUserBridges : IUserBridges
             : throw new SwitchException($"open port {name}", "could not open network device (No such device)", isTransient: false);
     }
 
-    public async Task PrunePortsAsync(string database, Predicate<AttachmentId> isWanted, CancellationToken cancellationToken)
+    public async Task PrunePortsAsync(string database, Predicate<AttachmentId> shouldKeep, CancellationToken cancellationToken)
     {
         await StepAsync("remove ports", cancellationToken);
-        foreach (var name in _state.Rows.Values.Where(r => !isWanted(r.Made.Attachment)).Select(r => r.Made.Name).ToArray())
+        foreach (var name in _state.Rows.Values.Where(r => !shouldKeep(r.Made.Attachment)).Select(r => r.Made.Name).ToArray())
         {
             foreach (var mirror in _state.Mirrors.ToArray())
                 Leave(mirror, name.Value, null);

@@ -189,8 +189,9 @@ public sealed class ServiceFlowsTests
                     var expected = port != frontend.Port || address.Address == own
                         ? [$"to the host: {address.Address}:{port}"]
                         : Expected(frontend, address, client).Order(StringComparer.Ordinal).ToArray();
-                    var packet = Packet.From((frontend.IsV6 ? Match.Any.Ipv6().Ipv6Src(client.ToNet()).Ipv6Dst(address.Address.ToNet())
-                            : Match.Any.Ip().NwSrc(client.ToNet()).NwDst(address.Address.ToNet())).NwProto(frontend.Protocol).TpSrc(33_333).TpDst(port)
+                    var packet = Packet.From((frontend.IsV6 ? Match.Any.Ipv6().Ipv6Src(client.ToIPAddress()).Ipv6Dst(address.Address.ToIPAddress())
+                            : Match.Any.Ip().NwSrc(client.ToIPAddress()).NwDst(address.Address.ToIPAddress()))
+                                .NwProto(frontend.Protocol).TpSrc(33_333).TpDst(port)
                         .InPort((uint)pod.Port).EthSrc(new EthAddr(0x0a_58_00_00_00_00 + (ulong)pod.Port)).EthDst(new EthAddr(VirtualMac.Value.Bits)));
                     Assert.Equal(expected, Ends(flows, groups, packet, client));
                 }
@@ -228,8 +229,8 @@ public sealed class ServiceFlowsTests
             }
 
             string[] Ask(IpAddress client, IpAddress address, ushort port) => Ends(flows, groups, Packet.From(
-                    (frontend.IsV6 ? Match.Any.Ipv6().Ipv6Src(client.ToNet()).Ipv6Dst(address.ToNet())
-                        : Match.Any.Ip().NwSrc(client.ToNet()).NwDst(address.ToNet())).NwProto(frontend.Protocol).TpSrc(33_333).TpDst(port)
+                    (frontend.IsV6 ? Match.Any.Ipv6().Ipv6Src(client.ToIPAddress()).Ipv6Dst(address.ToIPAddress())
+                        : Match.Any.Ip().NwSrc(client.ToIPAddress()).NwDst(address.ToIPAddress())).NwProto(frontend.Protocol).TpSrc(33_333).TpDst(port)
                     .InPort(2).EthSrc(new EthAddr(0x0a_fa_b0_00_01_01)).EthDst(new EthAddr(VirtualMac.Value.Bits))), client)
                 .Select(end => end.StartsWith("refused", StringComparison.Ordinal) ? "refused" : end).ToArray();
         }

@@ -7,16 +7,16 @@ namespace Fabric.Archive;
 
 /// <summary>Writes one journal's events, state and interned strings into a segment, the unit of upload to the history server.</summary>
 /// <param name="feature">Null for the node's own journal.</param>
-internal sealed class JournalExport(NodeHistory history, FeatureJournal? feature, SegmentWriter writer, CancellationToken cancellationToken)
+internal sealed class JournalExporter(NodeHistory history, FeatureJournal? feature, SegmentWriter writer, CancellationToken cancellationToken)
 {
     private readonly string _file = feature?.FileName ?? JournalRecords.NodeJournal;
     private readonly int _level = history.Journal.Level;
     private readonly HashSet<long> _textIds = [];
 
-    /// <inheritdoc cref="SegmentHeader.Present"/>
+    /// <inheritdoc cref="SegmentHeader.InitialTerms"/>
     public List<string> InitialTerms { get; } = [];
 
-    /// <inheritdoc cref="SegmentHeader.Added"/>
+    /// <inheritdoc cref="SegmentHeader.AddedTerms"/>
     public List<string> AddedTerms { get; } = [];
 
     /// <summary>Whether the position belongs to this journal, and all later events are still retained.</summary>

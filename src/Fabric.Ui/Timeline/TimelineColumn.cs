@@ -7,19 +7,19 @@ namespace Fabric.Ui.Timeline;
 /// <param name="To">The end time, and the start of the next column. Selecting the column shows the state at this time.</param>
 /// <param name="Events">How many events there were in all journals.</param>
 /// <param name="IsCollapsed">Whether the column is a collapsed idle period, which is longer than a normal column.</param>
-public sealed record Column(DateTimeOffset From, DateTimeOffset To, long Events, bool IsCollapsed)
+public sealed record TimelineColumn(DateTimeOffset From, DateTimeOffset To, long Events, bool IsCollapsed)
 {
     /// <summary>Divides a time range into columns.</summary>
     /// <param name="seconds">All seconds with events, oldest first.</param>
     /// <param name="targetCount">The approximate number of columns.</param>
     /// <param name="collapseIdle">Whether to collapse each idle period into one column.</param>
-    public static ImmutableArray<Column> Divide(
+    public static ImmutableArray<TimelineColumn> Divide(
         ImmutableArray<EventsInSecond> seconds, DateTimeOffset from, DateTimeOffset to, int targetCount, bool collapseIdle)
     {
         var (first, end) = (from.ToUnixTimeSeconds(), Math.Max(to.ToUnixTimeSeconds(), from.ToUnixTimeSeconds() + 1));
         var periods = collapseIdle ? BusyPeriods(seconds, first, end, Math.Max(30, (end - first) / 60)) : [(first, end)];
         var width = Math.Max(1, (periods.Sum(s => s.End - s.First) + targetCount - 1) / targetCount);
-        var columns = ImmutableArray.CreateBuilder<Column>();
+        var columns = ImmutableArray.CreateBuilder<TimelineColumn>();
         var next = FirstIndexAfter(seconds, first);
         var at = first;
         foreach (var (begin, until) in periods.Append((end, end)))
@@ -36,7 +36,7 @@ public sealed record Column(DateTimeOffset From, DateTimeOffset To, long Events,
             var events = 0L;
             for (; next < seconds.Length && seconds[next].End <= until; next++)
                 events += seconds[next].Events;
-            columns.Add(new Column(DateTimeOffset.FromUnixTimeSeconds(at), DateTimeOffset.FromUnixTimeSeconds(until), events, isCollapsed));
+            columns.Add(new TimelineColumn(DateTimeOffset.FromUnixTimeSeconds(at), DateTimeOffset.FromUnixTimeSeconds(until), events, isCollapsed));
             at = until;
         }
     }

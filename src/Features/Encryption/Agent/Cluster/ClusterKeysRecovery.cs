@@ -5,9 +5,9 @@ using Fabric.Entities;
 namespace Fabric.Encryption.Agent;
 
 /// <summary>Recovers the public keys from a node's journal when the cluster store is rebuilt. Without them the node would send plaintext.</summary>
-internal static class KeysInUse
+internal static class ClusterKeysRecovery
 {
-    public static ClusterKeys.State? Of(NodeParameters node, NodeState state)
+    public static ClusterKeys.State? FromNodeState(NodeParameters node, NodeState state)
     {
         var encryption = state.Encryption;
         if (encryption.Keys.IsEmpty)

@@ -4,7 +4,7 @@ using Fabric.Messages.Tests;
 namespace Fabric.History.Tests;
 
 /// <summary>Injects a fault among random unrelated events, and expects the replay to identify it.</summary>
-public sealed class VerdictsTests
+public sealed class VerdictReplayTests
 {
     private const int Histories = 100;
 
@@ -170,7 +170,7 @@ public sealed class VerdictsTests
             try
             {
                 var query = new PacketQuery(new PacketEndpoint(Client, null), new PacketEndpoint(Server, null), PacketProtocol.Tcp, 80, false);
-                return await Verdicts.BuildHistoryAsync(histories, query, new EventBound(null, _began), default);
+                return await VerdictReplay.BuildHistoryAsync(histories, query, new EventBound(null, _began), default);
             }
             finally
             {

@@ -8,7 +8,7 @@ namespace Fabric.Archive;
 /// <summary>Splits a node's journals and flow records into consecutive segments for upload, while its agent writes them. Not thread-safe.</summary>
 /// <remarks>It assumes that each segment reaches the archive. After a failure, create a new instance from the archive's position.</remarks>
 /// <param name="journal">The path of the node's journal. The other files are beside it.</param>
-public sealed class NodeExport(NodeName node, string journal, UploadPosition start)
+public sealed class NodeExporter(NodeName node, string journal, UploadPosition start)
 {
     /// <summary>The segment durations that limit size during catch-up. Each divides an hour. If a segment is too large, the next shorter one is used.</summary>
     private static readonly TimeSpan[] s_maxLengths = [TimeSpan.FromMinutes(15), TimeSpan.FromMinutes(1), TimeSpan.FromSeconds(5)];
@@ -22,7 +22,7 @@ public sealed class NodeExport(NodeName node, string journal, UploadPosition sta
     /// <summary>The time from which the node's files are complete.</summary>
     /// <exception cref="HistoryException">The journal is missing or empty.</exception>
     /// <exception cref="JournalException">A file is damaged.</exception>
-    public static async Task<DateTimeOffset> ReadHorizonAsync(string journal, CancellationToken cancellationToken)
+    public static async Task<DateTimeOffset> ReadHistoryStartAsync(string journal, CancellationToken cancellationToken)
     {
         await using var history = await NodeHistory.OpenAsync(journal, cancellationToken);
         List<DateTimeOffset?> times = [await history.FirstStateTimeAsync(cancellationToken)];
@@ -33,7 +33,7 @@ public sealed class NodeExport(NodeName node, string journal, UploadPosition sta
                 times.Add(await featureHistory.FirstStateTimeAsync(cancellationToken));
         }
         if (TrafficFile.PathForJournal(journal) is var traffic && File.Exists(traffic))
-            times.Add(TrafficChangeReader.ReadHorizon(traffic));
+            times.Add(TrafficChangeReader.ReadRetentionCutoff(traffic));
         return times.Max()!.Value;
     }
 
@@ -75,7 +75,7 @@ public sealed class NodeExport(NodeName node, string journal, UploadPosition sta
         NodeHistory history, SegmentId id, NodeIdentity identity, IEnumerable<JournalPosition> positions, CancellationToken cancellationToken)
     {
         using var writer = new SegmentWriter();
-        var (main, ends, unreadable) = (new JournalExport(history, null, writer, cancellationToken), new List<JournalPosition?>(), new List<string>());
+        var (main, ends, unreadable) = (new JournalExporter(history, null, writer, cancellationToken), new List<JournalPosition?>(), new List<string>());
         if (!await TryAddAsync(main, JournalRecords.NodeJournal))
             return null;
         foreach (var feature in FeatureJournal.All)
@@ -83,7 +83,8 @@ public sealed class NodeExport(NodeName node, string journal, UploadPosition sta
             try
             {
                 await using var featureHistory = await feature.OpenSiblingAsync(journal, cancellationToken);
-                if (!await TryAddAsync(featureHistory is null ? null : new JournalExport(featureHistory, feature, writer, cancellationToken), feature.FileName))
+                var featureExporter = featureHistory is null ? null : new JournalExporter(featureHistory, feature, writer, cancellationToken);
+                if (!await TryAddAsync(featureExporter, feature.FileName))
                     return null;
             }
             catch (JournalException e) when (!e.IsTransient)
@@ -98,7 +99,7 @@ public sealed class NodeExport(NodeName node, string journal, UploadPosition sta
             id, identity, [.. ends.OfType<JournalPosition>()], hasFlowRecords,
             [.. main.InitialTerms.Distinct()], [.. main.AddedTerms.Distinct()], [.. unreadable]));
 
-        async Task<bool> TryAddAsync(JournalExport? export, string file)
+        async Task<bool> TryAddAsync(JournalExporter? export, string file)
         {
             var position = positions.FirstOrDefault(p => p.File == file);
             if (position is not null && (export is null || !await export.CanResumeAsync(position)))

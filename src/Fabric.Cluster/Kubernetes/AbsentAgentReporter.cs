@@ -14,7 +14,7 @@ namespace Fabric.Cluster.Kubernetes;
 /// loop.
 /// </remarks>
 /// <param name="log">Logs a failure once, however long it lasts.</param>
-internal sealed class NodeNetworkMarker(IKubernetesApi api, TimeProvider time, ILogger log)
+internal sealed class AbsentAgentReporter(IKubernetesApi api, TimeProvider time, ILogger log)
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(2);
 

@@ -1,7 +1,7 @@
 namespace Fabric.Remoting;
 
 /// <summary>The timing of certificate renewal and CA rotation.</summary>
-public sealed record CertificateTimes
+public sealed record CertificateTimings
 {
     /// <summary>The lifetime of an agent's certificate. It is renewed halfway through.</summary>
     public TimeSpan Lifetime { get; init; } = TimeSpan.FromHours(24);

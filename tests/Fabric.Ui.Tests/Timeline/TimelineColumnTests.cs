@@ -3,7 +3,7 @@ using Fabric.Ui.Timeline;
 
 namespace Fabric.Ui.Tests.Timeline;
 
-public sealed class ColumnTests
+public sealed class TimelineColumnTests
 {
     private static readonly DateTimeOffset s_midnight = new(2026, 5, 4, 0, 0, 0, TimeSpan.Zero);
 
@@ -14,7 +14,7 @@ public sealed class ColumnTests
     {
         var seconds = Seconds(0, 1, 5, 3600, 3601, 86_399);
 
-        var columns = Column.Divide(seconds, s_midnight, s_midnight.AddDays(1), 100, folds);
+        var columns = TimelineColumn.Divide(seconds, s_midnight, s_midnight.AddDays(1), 100, folds);
 
         Assert.Equal((s_midnight, s_midnight.AddDays(1)), (columns[0].From, columns[^1].To));
         Assert.All(columns.Zip(columns.Skip(1)), pair => Assert.Equal(pair.First.To, pair.Second.From));
@@ -26,7 +26,7 @@ public sealed class ColumnTests
     {
         var seconds = Seconds(0, 86_399);
 
-        var columns = Column.Divide(seconds, s_midnight, s_midnight.AddDays(1), 100, collapseIdle: true);
+        var columns = TimelineColumn.Divide(seconds, s_midnight, s_midnight.AddDays(1), 100, collapseIdle: true);
 
         var idle = Assert.Single(columns, c => c.IsCollapsed);
         Assert.True(idle.To - idle.From > TimeSpan.FromHours(23));

@@ -4,7 +4,7 @@ using Fabric.Policy;
 namespace Fabric.FlowRecords.Agent;
 
 /// <summary>Decides when a pod is stored beside the flow records, so that a policy test can evaluate it after it is gone. One thread at a time.</summary>
-internal sealed class PodLog
+internal sealed class PodRecordBuffer
 {
     private static readonly TimeSpan s_refreshInterval = TimeSpan.FromMinutes(1);
 

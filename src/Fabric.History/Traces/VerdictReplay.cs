@@ -11,7 +11,7 @@ namespace Fabric.History;
 /// The journals of all nodes are merged in HLC order, which never puts an effect before its cause. The packet is traced again only after events that can change
 /// its path: those about a flow that it would match, or about its source or target.
 /// </remarks>
-public static class Verdicts
+public static class VerdictReplay
 {
     private const int EventsBetweenReports = 256;
 
@@ -130,7 +130,7 @@ public static class Verdicts
 
     /// <summary>Whether the packet or its reply reached the flow's table and matches the flow.</summary>
     private static bool WouldMatch(Exchange exchange, NodeName node, Flow flow) =>
-        exchange.Endpoints.Append(exchange).SelectMany(e => new[] { e.Packet, e.Reply }).OfType<PacketPath>()
+        exchange.EndpointExchanges.Append(exchange).SelectMany(e => new[] { e.Packet, e.Reply }).OfType<PacketPath>()
             .SelectMany(j => j.Hops).Where(hop => hop.Node.Name == node)
             .SelectMany(hop => hop.Trace.Steps).Any(step => step.Table == flow.Table && Matches(flow.Match, step.Before));
 
