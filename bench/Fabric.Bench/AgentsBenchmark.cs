@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Net;
 using Fabric.Contracts;
 using Fabric.Remoting;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Fabric.Bench;
 
@@ -66,10 +67,10 @@ internal static class AgentsBenchmark
     private static async Task<AgentCluster> OpenAsync(string node, MemoryClusterStore store, CancellationToken cancellationToken)
     {
         var certificates = await AgentCertificates.OpenAsync(
-            new AuthorityLease(store), node, IPAddress.Loopback, new CertificateTimings(), TimeProvider.System, static _ => { }, cancellationToken);
+            new AuthorityLease(store), node, IPAddress.Loopback, new CertificateTimings(), TimeProvider.System, NullLogger.Instance, cancellationToken);
         // All have one address here, and a new agent hears from all others at once.
         var options = new AgentClusterOptions(node, new IPEndPoint(IPAddress.Loopback, 0)) { Limits = new TransportLimits { MaxHandshakesPerAddress = 256 } };
-        return new AgentCluster(options, store, certificates, TimeProvider.System, static _ => { });
+        return new AgentCluster(options, store, certificates, TimeProvider.System, NullLogger.Instance);
     }
 
     private static async Task<bool> WaitUntilOneAsync(List<AgentCluster> agents)

@@ -2,6 +2,7 @@ using System.Net;
 using Akka.Actor;
 using Fabric.Cluster;
 using Fabric.Remoting;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Fabric.Bench;
 
@@ -24,7 +25,7 @@ internal sealed class StandInAgent : IAsyncDisposable
     {
         var agent = new StandInAgent(store);
         var certificates = await AgentCertificates.OpenAsync(new AuthoritySecret(agent._api, store.Target.Namespace), node, address, new CertificateTimings(),
-            TimeProvider.System, static _ => { }, agent._stop.Token);
+            TimeProvider.System, NullLogger.Instance, agent._stop.Token);
         var options = new AgentClusterOptions(node, new IPEndPoint(address, 0))
         {
             System = new ClusterSystemOptions { RequestHandler = new Relay(agent, leader) },
@@ -33,7 +34,7 @@ internal sealed class StandInAgent : IAsyncDisposable
             // All stand-ins have one address.
             Limits = new TransportLimits { MaxHandshakesPerAddress = 256 },
         };
-        agent.Cluster = new AgentCluster(options, agent.Store, certificates, TimeProvider.System, static _ => { });
+        agent.Cluster = new AgentCluster(options, agent.Store, certificates, TimeProvider.System, NullLogger.Instance);
         agent.Run(agent.Cluster.RunAsync);
         return agent;
     }

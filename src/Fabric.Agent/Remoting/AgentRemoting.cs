@@ -43,7 +43,7 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
     private static readonly TimeSpan RejoinTimeout = TimeSpan.FromSeconds(15);
 
     private readonly ContactTracker _contact = new(time);
-    private readonly AssociationLog _associations = new(text => log.LogInformation("remoting: {Event}", text), time);
+    private readonly AssociationLog _associations = new(log, time);
     private volatile AgentCluster? _cluster;
     private volatile string? _lastError;
 
@@ -89,7 +89,8 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
             catch (Exception e)
             {
                 _lastError = $"this agent can't join the others: {e.Message}";
-                Report(_lastError);
+                log.LogWarning("this agent can't join the Akka cluster, retrying: {Reason}", e.Message);
+                changes.Raise();
             }
             try
             {
@@ -202,7 +203,7 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
             ? new AuthorityLease(store)
             : new AuthoritySecret(api, ((ClusterStoreUri.Kubernetes)options.ClusterStore).Target.Namespace);
         var certificates = await AgentCertificates.OpenAsync(
-            authority, options.NodeName.Value, address.Address, new CertificateTimings(), time, Report, leave);
+            authority, options.NodeName.Value, address.Address, new CertificateTimings(), time, log, leave);
         var cluster = new AgentCluster(new AgentClusterOptions(options.NodeName.Value, address)
         {
             MemberSlots = options.MemberSlots,
@@ -212,7 +213,7 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
                 RequestHandler = handler,
                 Log = Log,
             },
-        }, store, certificates, time, Report);
+        }, store, certificates, time, log);
         using var scope = new CancellationTokenSource();
         _lastError = null;
         _cluster = cluster;
@@ -275,16 +276,10 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
         return RemotingFault.Describe(missingNodes, cluster.JoinFault, cluster.CertificateFault, address.Port);
     }
 
-    private void Report(string message)
-    {
-        log.LogInformation("remoting: {Event}", message);
-        changes.Raise();
-    }
-
     /// <summary>Forwards Akka's log at debug level, because it reports even a peer's restart with a stack trace.</summary>
     private void Log(LogEvent e)
     {
-        log.LogDebug("remoting: {AkkaLevel} {Event}", e.LogLevel(), e.Message);
+        log.LogDebug("Akka {AkkaLevel}: {Event}", e.LogLevel(), e.Message);
         _associations.OnAkkaLog(e);
     }
 }

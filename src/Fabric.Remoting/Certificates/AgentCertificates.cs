@@ -4,6 +4,7 @@ using System.Security.Cryptography.X509Certificates;
 using Fabric.Actors;
 using Fabric.Cluster;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Remoting;
 
@@ -26,7 +27,7 @@ public sealed class AgentCertificates
     private readonly IPAddress _address;
     private readonly CertificateTimings _times;
     private readonly TimeProvider _time;
-    private readonly Action<string> _report;
+    private readonly ILogger _log;
     private readonly FailureStreak _failures = new();
     private readonly Lock _renewalLock = new();
     private ClusterAuthority _authority = null!;
@@ -36,8 +37,8 @@ public sealed class AgentCertificates
     private volatile string? _readFault;
 
     private AgentCertificates(
-        ISharedRecord record, string node, IPAddress address, CertificateTimings times, TimeProvider time, Action<string> report) =>
-        (_record, _node, _address, _times, _time, _report) = (record, node, address, times, time, report);
+        ISharedRecord record, string node, IPAddress address, CertificateTimings times, TimeProvider time, ILogger log) =>
+        (_record, _node, _address, _times, _time, _log) = (record, node, address, times, time, log);
 
     /// <summary>When the current certificate expires.</summary>
     public DateTimeOffset ValidUntil => _current.Certificate.TargetCertificate.NotAfter.ToUniversalTime();
@@ -58,13 +59,12 @@ public sealed class AgentCertificates
 
     /// <summary>Loads the cluster's CA, or creates it if this is the first agent, and issues the agent's certificate.</summary>
     /// <param name="address">The agent's address. Peers that connect to the agent accept its certificate only for this address.</param>
-    /// <param name="report">Called once for each ongoing problem.</param>
     /// <exception cref="JournalException">The record can't be read.</exception>
     /// <exception cref="FormatException">The record does not contain a valid CA.</exception>
     public static async Task<AgentCertificates> OpenAsync(ISharedRecord record, string node, IPAddress address, CertificateTimings times,
-        TimeProvider time, Action<string> report, CancellationToken cancellationToken)
+        TimeProvider time, ILogger log, CancellationToken cancellationToken)
     {
-        var certificates = new AgentCertificates(record, node, address, times, time, report);
+        var certificates = new AgentCertificates(record, node, address, times, time, log);
         await certificates.UpdateAuthorityAsync(authority => authority, cancellationToken);
         certificates.Renew();
         return certificates;
@@ -130,7 +130,7 @@ public sealed class AgentCertificates
         {
             _readFault = $"the cluster's certificate authority can't be read: {e.Message}";
             if (_failures.RecordFailure())
-                _report(_readFault);
+                _log.LogWarning("the cluster's certificate authority can't be read: {Reason}", e.Message);
         }
         Renew();
     }

@@ -3,6 +3,7 @@ using System.Net;
 using Akka.Actor;
 using Fabric.Actors;
 using Fabric.Cluster;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Remoting;
 
@@ -15,17 +16,15 @@ namespace Fabric.Remoting;
 /// <para>While the store is unavailable, the cluster keeps running, but no agent joins or founds one.</para>
 /// </remarks>
 /// <param name="certificates">The caller must also run <see cref="AgentCertificates.RunAsync"/>.</param>
-/// <param name="report">Receives each change of this agent's membership.</param>
-public sealed class AgentCluster(
-    AgentClusterOptions options, IClusterStore store, AgentCertificates certificates, TimeProvider time, Action<string> report)
+public sealed class AgentCluster(AgentClusterOptions options, IClusterStore store, AgentCertificates certificates, TimeProvider time, ILogger log)
 {
     private static readonly TimeSpan StartRetryDelay = TimeSpan.FromSeconds(1);
 
-    private readonly ClusterContext _context = new(options, store, certificates, time, report);
+    private readonly ClusterContext _context = new(options, store, certificates, time, log);
 
     public AgentClusterStatus Status => _context.Status;
 
-    /// <summary>Raised when <see cref="Status"/> or <see cref="Members"/> has changed.</summary>
+    /// <summary>Raised when <see cref="Status"/> or <see cref="Members"/> has changed, or a <see cref="JoinFault"/> has begun.</summary>
     public ChangeSignal StatusChanged => _context.Observations.Changed;
 
     /// <summary>The members in this agent's gossip, sorted by name; empty if it has not joined.</summary>

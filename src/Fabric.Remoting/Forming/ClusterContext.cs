@@ -2,12 +2,12 @@ using System.Net;
 using Akka.Actor;
 using Akka.Hosting;
 using Fabric.Cluster;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Remoting;
 
 /// <summary>Starts an agent's successive actor systems, and holds the state that outlives them.</summary>
-internal sealed class ClusterContext(
-    AgentClusterOptions options, IClusterStore store, AgentCertificates certificates, TimeProvider time, Action<string> report)
+internal sealed class ClusterContext(AgentClusterOptions options, IClusterStore store, AgentCertificates certificates, TimeProvider time, ILogger log)
 {
     private IPEndPoint _endPoint = options.EndPoint;
     private volatile AgentClusterStatus _status = new(null, null, 0, []);
@@ -18,7 +18,7 @@ internal sealed class ClusterContext(
 
     public TimeProvider Time => time;
 
-    public Action<string> Report => report;
+    public ILogger Log => log;
 
     public MemberSlotSelector Slots { get; } = new(options.MemberSlots, options.ControlSlots);
 
@@ -36,10 +36,10 @@ internal sealed class ClusterContext(
     public AgentClusterStatus Status => _status;
 
     /// <summary>Why the actor system does not start, or null.</summary>
-    public string? StartFault { get; set => field = ReportIfNew(field, value); }
+    public string? StartFault { get; set => SetFault(ref field, value); }
 
     /// <summary>Why the member slots can't be read or written, or null.</summary>
-    public string? StoreFault { get; set => field = ReportIfNew(field, value); }
+    public string? StoreFault { get; set => SetFault(ref field, value); }
 
     public void Publish(AgentClusterStatus status)
     {
@@ -92,10 +92,11 @@ internal sealed class ClusterContext(
         return system;
     }
 
-    private string? ReportIfNew(string? before, string? fault)
+    private void SetFault(ref string? current, string? fault)
     {
-        if (before is null && fault is not null)
-            report(fault);
-        return fault;
+        if (Interlocked.Exchange(ref current, fault) is not null || fault is null)
+            return;
+        log.LogWarning("this agent's membership in the Akka cluster can't be updated, retrying: {Reason}", fault);
+        Observations.Changed.Raise();
     }
 }

@@ -2,6 +2,7 @@ using System.Text.Json;
 using Akka.Actor;
 using Akka.Cluster;
 using Fabric.Cluster;
+using Microsoft.Extensions.Logging;
 using AkkaCluster = Akka.Cluster.Cluster;
 
 namespace Fabric.Remoting;
@@ -66,7 +67,7 @@ internal sealed class ClusterJoiner(ClusterContext context, AkkaCluster cluster,
             return;
         gate.Open();
         _foundedEpoch = epoch;
-        context.Report($"this agent founds cluster {epoch}");
+        context.Log.LogInformation("founding a new Akka cluster with epoch {Epoch}", epoch);
         cluster.Join(cluster.SelfAddress);
     }
 

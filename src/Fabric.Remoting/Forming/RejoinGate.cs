@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Akka.Actor;
 using Fabric.Actors;
 using Fabric.Cluster;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Remoting;
 
@@ -47,7 +48,7 @@ internal sealed class RejoinGate(ClusterContext context, ActorSystem system, int
         if (!nodes.IsEmpty && Partition?.Nodes.SequenceEqual(nodes) != true)
         {
             Partition = new Partition(nodes, Partition?.Since ?? context.Time.GetUtcNow());
-            context.Report($"this agent has no connection with {string.Join(", ", nodes)}, and rejoins once it reconnects");
+            context.Log.LogWarning("this agent has no connection with {Nodes}, and rejoins once it reconnects", string.Join(", ", nodes));
         }
         return false;
     }

@@ -1,10 +1,11 @@
 using Akka.Event;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Remoting;
 
 /// <summary>Logs why connections between agents close or fail to open. Thread-safe.</summary>
 /// <remarks>Akka reconnects to a dead agent every few seconds, so each message is logged at most once a minute.</remarks>
-public sealed class AssociationLog(Action<string> report, TimeProvider time)
+public sealed class AssociationLog(ILogger log, TimeProvider time)
 {
     private static readonly TimeSpan RepeatAfter = TimeSpan.FromMinutes(1);
 
@@ -16,24 +17,25 @@ public sealed class AssociationLog(Action<string> report, TimeProvider time)
     /// <summary>Forwards Akka's warnings about causes that the transport can't see: a failed protocol handshake, gating and quarantine.</summary>
     public void OnAkkaLog(LogEvent e)
     {
-        if (e.LogLevel() >= LogLevel.WarningLevel && $"{e.Message}".Split('\n')[0] is var text
+        if (e.LogLevel() >= Akka.Event.LogLevel.WarningLevel && $"{e.Message}".Split('\n')[0] is var text
             && (text.Contains("associat", StringComparison.OrdinalIgnoreCase) || text.Contains("quarantin", StringComparison.OrdinalIgnoreCase)))
-            Report($"Akka: {text.Trim()}{(e.Cause is { } cause ? $" ({cause.GetBaseException().Message})" : "")}");
+            LogOnce("Akka: {Reason}", e.Cause is { } cause ? $"{text.Trim()} ({cause.GetBaseException().Message})" : text.Trim());
     }
 
-    internal void LogClosed(string? host, bool isInbound, string cause) => Report($"the connection {(isInbound ? "from" : "to")} {host} ended: {cause}");
+    internal void LogClosed(string? host, bool isInbound, string cause) =>
+        LogOnce("the connection {Direction} {Peer} ended: {Reason}", isInbound ? "from" : "to", host, cause);
 
-    internal void LogConnectFailed(string? host, string cause) => Report($"no connection to {host}: {cause}");
+    internal void LogConnectFailed(string? host, string cause) => LogOnce("no connection to {Peer}: {Reason}", host, cause);
 
-    private void Report(string text)
+    private void LogOnce(string template, params object?[] values)
     {
         lock (_reported)
         {
             foreach (var old in _reported.Where(r => time.GetElapsedTime(r.Value) >= RepeatAfter).Select(r => r.Key).ToArray())
                 _reported.Remove(old);
-            if (_reported.Count >= MaxReports || !_reported.TryAdd(text, time.GetTimestamp()))
+            if (_reported.Count >= MaxReports || !_reported.TryAdd(string.Join('\n', [template, .. values]), time.GetTimestamp()))
                 return;
         }
-        report(text);
+        log.LogInformation(template, values);
     }
 }

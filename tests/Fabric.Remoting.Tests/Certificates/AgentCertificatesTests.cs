@@ -1,6 +1,7 @@
 using System.Net;
 using Fabric.Actors;
 using Fabric.Contracts;
+using Fabric.Lab;
 using Microsoft.Extensions.Time.Testing;
 
 namespace Fabric.Remoting.Tests;
@@ -36,7 +37,7 @@ public sealed class AgentCertificatesTests
     {
         var one = await OpenAsync("node-1");
         var elsewhere = await AgentCertificates.OpenAsync(
-            new AuthorityLease(_store), "node-2", IPAddress.Parse("192.0.2.1"), Times, _time, Assert.Fail, CancellationToken.None);
+            new AuthorityLease(_store), "node-2", IPAddress.Parse("192.0.2.1"), Times, _time, new CallbackLogger(Assert.Fail), CancellationToken.None);
 
         Assert.False(await TestPeer.ConnectsAsync(one, elsewhere));
     }
@@ -62,7 +63,8 @@ public sealed class AgentCertificatesTests
     {
         var record = new AbsentRecord(new AuthorityLease(_store));
         var troubles = new List<string>();
-        var agent = await AgentCertificates.OpenAsync(record, "node-1", IPAddress.Loopback, Times, _time, troubles.Add, CancellationToken.None);
+        var agent = await AgentCertificates.OpenAsync(
+            record, "node-1", IPAddress.Loopback, Times, _time, new CallbackLogger(troubles.Add), CancellationToken.None);
         record.IsAway = true;
 
         for (var passed = TimeSpan.Zero; passed < Times.Lifetime * 2; passed += Times.RefreshInterval)

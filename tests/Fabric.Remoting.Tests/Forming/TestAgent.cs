@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Cluster;
+using Fabric.Lab;
 using AkkaCluster = Akka.Cluster.Cluster;
 
 namespace Fabric.Remoting.Tests;
@@ -15,7 +16,7 @@ internal sealed class TestAgent : IAsyncDisposable
     private TestAgent(AgentClusterOptions options, TestNetwork network, TestStore store, AgentCertificates certificates, Action<string> report)
     {
         (_network, Store, Certificates, _port, Node) = (network, store, certificates, options.EndPoint.Port, options.Node);
-        Cluster = new AgentCluster(options, store, certificates, TimeProvider.System, text => report($"{options.Node}: {text}"))
+        Cluster = new AgentCluster(options, store, certificates, TimeProvider.System, new CallbackLogger(text => report($"{options.Node}: {text}")))
         {
             Dial = (to, cancellationToken) => network.DialAsync(Port, to, cancellationToken),
         };

@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using Akka.Event;
 using Fabric.Contracts;
+using Fabric.Lab;
 using AkkaCluster = Akka.Cluster.Cluster;
 
 namespace Fabric.Remoting.Tests;
@@ -16,7 +17,7 @@ public sealed class AssociationLogTests
     public async Task Each_closed_or_failed_connection_is_logged_with_its_cause()
     {
         var certificates = await TestPeer.CertificatesAsync(new MemoryClusterStore());
-        var log = new AssociationLog(_said.Enqueue, TimeProvider.System);
+        var log = new AssociationLog(new CallbackLogger(_said.Enqueue), TimeProvider.System);
         var setup = new TlsTransportSetup(new IPEndPoint(IPAddress.Loopback, 0), certificates, new TransportLimits(), new TransportCounters()) { Log = log };
         await using var agent = await ClusterSystem.StartAsync(Echo.Options with { Log = log.OnAkkaLog }, setup, [], CancellationToken.None);
         var port = AkkaCluster.Get(agent.System).SelfAddress.Port!.Value;
@@ -41,7 +42,7 @@ public sealed class AssociationLogTests
     [Fact]
     public void Akkas_warnings_about_associations_are_reported_once_and_without_their_stack()
     {
-        var log = new AssociationLog(_said.Enqueue, TimeProvider.System);
+        var log = new AssociationLog(new CallbackLogger(_said.Enqueue), TimeProvider.System);
         const string Quarantine = "Association to [node-b] having UID [7] is irrecoverably failed. UID is now quarantined";
         foreach (var text in (string[])[$"{Quarantine}\n   at Akka.Remote", "Scheduled sending of heartbeat was delayed", Quarantine])
             log.OnAkkaLog(new Warning("remoting", GetType(), text));

@@ -3,6 +3,7 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using Fabric.Cluster;
+using Fabric.Lab;
 
 namespace Fabric.Remoting.Tests;
 
@@ -12,7 +13,7 @@ internal static class TestPeer
     public static Task<AgentCertificates> CertificatesAsync(
         IClusterStore store, TimeProvider? time = null, string node = "node-1", CertificateTimings? times = null) =>
         AgentCertificates.OpenAsync(new AuthorityLease(store), node, IPAddress.Loopback, times ?? new CertificateTimings(),
-            time ?? TimeProvider.System, report: Assert.Fail, CancellationToken.None);
+            time ?? TimeProvider.System, new CallbackLogger(Assert.Fail), CancellationToken.None);
 
     public static TlsTransportSetup Setup(AgentCertificates certificates, TransportLimits? limits = null) =>
         new(new IPEndPoint(IPAddress.Loopback, 0), certificates, limits ?? new TransportLimits(), new TransportCounters());
