@@ -63,17 +63,17 @@ internal static unsafe class DelegatedPlugin
             if (directory.Length == 0)
                 continue;
             var path = directory + "/" + plugin;
-            fixed (byte* start = Encoding.UTF8.GetBytes(path + '\0'))
-            {
-                if (Libc.Access(start, Libc.Executable) != 0)
-                    continue;
-                var asDirectory = Libc.Open(start, Libc.PathOnly | Libc.DirectoryOnly | Libc.CloseOnExec);
-                if (asDirectory < 0)
-                    return path;
-                _ = Libc.Close(asDirectory);
-            }
+            // With a trailing slash, only a directory is found.
+            if (IsExecutable(path) && !IsExecutable(path + "/"))
+                return path;
         }
         return null;
+    }
+
+    private static bool IsExecutable(string path)
+    {
+        fixed (byte* start = Encoding.UTF8.GetBytes(path + '\0'))
+            return Libc.Access(start, Libc.Executable) == 0;
     }
 
     /// <summary>This process's environment block as the runtime gave it, byte for byte: NAME=VALUE, each ended by a

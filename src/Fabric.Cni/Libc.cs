@@ -8,7 +8,7 @@ namespace Fabric.Cni;
 /// <summary>The system calls the binary makes, bound directly: the class library's sockets and processes cost
 /// milliseconds to start.</summary>
 /// <remarks>
-/// Constants are those of 64-bit Linux (asm-generic, which x86-64 and arm64 share). Calls that set errno leave it in
+/// Use only constants that x86-64 and arm64 share, which O_DIRECTORY and O_NOFOLLOW are not. Calls that set errno leave it in
 /// <see cref="Marshal.GetLastPInvokeError"/>.
 /// </remarks>
 internal static unsafe partial class Libc
@@ -16,8 +16,6 @@ internal static unsafe partial class Libc
     public const int ReadOnly = 0;
     public const int CloseOnExec = 0x80000;
     public const int NonBlocking = 0x800;
-    public const int PathOnly = 0x200000;
-    public const int DirectoryOnly = 0x10000;
     public const int Unix = 1;
     public const int Stream = 1;
     public const int SolSocket = 1;

@@ -146,6 +146,17 @@ public sealed class UnixPeerTests : IDisposable
         Assert.Equal("precious", File.ReadAllText(SocketPath));
     }
 
+    [Fact]
+    public void A_symbolic_link_to_a_stale_socket_is_not_removed()
+    {
+        using var stale = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+        stale.Bind(new UnixDomainSocketEndPoint($"{SocketPath}2"));
+        File.CreateSymbolicLink(SocketPath, $"{SocketPath}2");
+
+        Assert.Equal(98, Assert.Throws<SystemCallException>(() => UnixListener.Listen(SocketPath)).Errno);
+        Assert.NotNull(new FileInfo(SocketPath).LinkTarget);
+    }
+
     private async Task<(Socket Client, Socket Server)> ConnectAsync(Socket listener)
     {
         var client = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);

@@ -93,6 +93,9 @@ public static class UnixListener
 
     private static unsafe bool IsSocket(string path)
     {
+        // Not O_NOFOLLOW, whose value differs between x86-64 and arm64.
+        if (new FileInfo(path).LinkTarget is not null)
+            return false;
         using var file = Libc.ToSafeHandle(Libc.Open(path, OpenPathOnly, 0), $"inspect {path}");
         Libc.StatusBuffer status;
         if (Libc.Status(file, "", Libc.AtEmptyPath, 1 /* STATX_TYPE */, &status) < 0)
@@ -100,7 +103,7 @@ public static class UnixListener
         return (status.Mode & 0xf000) == 0xc000; // S_IFSOCK
     }
 
-    private const int OpenPathOnly = 0x200000 | 0x20000 | Libc.OpenCloexec; // O_PATH | O_NOFOLLOW
+    private const int OpenPathOnly = 0x200000 | Libc.OpenCloexec; // O_PATH
 
     private static SystemCallException Failed(string path, SocketException exception) =>
         new($"listen on {path}", exception.ErrorCode, null, exception);
