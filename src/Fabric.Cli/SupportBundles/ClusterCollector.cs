@@ -1,6 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
+using Fabric.Cluster;
 using Fabric.CommandLine;
 using Fabric.CommandLine.Checks;
 using Fabric.CommandLine.Commands;
@@ -76,7 +77,7 @@ internal sealed partial class ClusterCollector(Kubectl kubectl, SupportBundle bu
     }
 
     /// <summary>Removes secrets: k3s publishes its arguments and environment in annotations, and an etcd store's URI may have a password.</summary>
-    private static string WithoutSecrets(string json)
+    internal static string WithoutSecrets(string json)
     {
         var list = JsonNode.Parse(json)!;
         foreach (var annotations in list["items"]!.AsArray().Select(item => item!["metadata"]!["annotations"]).OfType<JsonObject>())
@@ -84,7 +85,18 @@ internal sealed partial class ClusterCollector(Kubectl kubectl, SupportBundle bu
             foreach (var key in annotations.Select(a => a.Key).Where(key => PrivateAnnotation().IsMatch(key)).ToList())
                 annotations.Remove(key);
         }
-        return Password().Replace(list.ToJsonString(s_indented), "***");
+        HidePasswords(list);
+        return list.ToJsonString(s_indented);
+    }
+
+    private static void HidePasswords(JsonNode? node)
+    {
+        if (node is JsonObject members)
+            members.Select(member => member.Value).ToList().ForEach(HidePasswords);
+        else if (node is JsonArray items)
+            items.ToList().ForEach(HidePasswords);
+        else if (node is JsonValue value && value.TryGetValue(out string? text) && EtcdUri().IsMatch(text))
+            value.ReplaceWith<JsonNode>(EtcdUri().Replace(text, uri => ClusterStoreUri.HidePassword(uri.Value)));
     }
 
     private async Task CollectLogsAsync(string node, string pod, string container)
@@ -145,6 +157,7 @@ internal sealed partial class ClusterCollector(Kubectl kubectl, SupportBundle bu
     [GeneratedRegex(@"/(last-applied-configuration|node-args|node-env)$")]
     private static partial Regex PrivateAnnotation();
 
-    [GeneratedRegex("""(?<=etcd://[^\s:/@"]*:)[^\s"\\]*(?=@)|(?<=[?&]password=)[^\s&"\\]*""")]
-    private static partial Regex Password();
+    // To the end of the line, because a password may contain spaces.
+    [GeneratedRegex("etcd://.*")]
+    private static partial Regex EtcdUri();
 }

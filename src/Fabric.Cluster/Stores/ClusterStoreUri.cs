@@ -51,17 +51,20 @@ public abstract partial record ClusterStoreUri
                 break;
         }
         if (uri is null)
-            fault = $"cluster store '{Password().Replace(text, "***")}': {fault}";
+            fault = $"cluster store '{HidePassword(text)}': {fault}";
         return uri is not null;
     }
+
+    /// <summary>Masks the password in a URI, which need not be valid.</summary>
+    public static string HidePassword(string text) => Password().Replace(text, "***");
 
     /// <summary>Opens the store for the named cluster.</summary>
     /// <param name="loop">The event loop for the store's work; null for the store's default.</param>
     /// <exception cref="JournalException">It can't be opened.</exception>
     public abstract IClusterStore Open(string cluster, TimeProvider time, EventLoop? loop = null);
 
-    // From the colon in user=NAME:PASSWORD to the next key, and the password in //NAME:PASSWORD@HOST.
-    [GeneratedRegex("(?<=[?&]user=[^:&]*:)[^&]*|(?<=://[^:?]*:)[^?]*(?=@)")]
+    // The password in user=NAME:PASSWORD, and in the rejected forms password=PASSWORD and //NAME:PASSWORD@HOST.
+    [GeneratedRegex("(?<=[?&](user=[^:&]*(:|%3[Aa])|password=))[^&]*|(?<=://[^:?]*:)[^?]*(?=@)")]
     private static partial Regex Password();
 
     /// <param name="Path">Absolute.</param>
