@@ -167,7 +167,7 @@ internal sealed class OpenFlowChannel(
     }
 
     private static OpenFlowException CopyException(OpenFlowException reason) =>
-        new(reason.Failure, reason.Operation, reason.Message, reason);
+        new(reason.Failure, reason.Operation, reason.Message[$"{reason.Operation}: ".Length..], reason);
 
     private async Task ReceiveLoopAsync()
     {

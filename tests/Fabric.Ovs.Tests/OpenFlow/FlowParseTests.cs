@@ -93,6 +93,7 @@ public sealed class FlowParseTests
     [InlineData("actions=set_field:1", "'set_field:1' lacks its ->FIELD")]
     [InlineData("actions=output", "the action 'output' needs an argument")]
     [InlineData("actions=output:1,drop", "drop can't be combined with other actions")]
+    [InlineData("ct_state=,actions=drop", "ct_state needs a value")]
     [InlineData("actions=ct(force)", "force needs commit")]
     [InlineData("actions=ct(commit,nat(src=10.0.0.1)", "'ct(commit,nat(src=10.0.0.1)' lacks a closing parenthesis")]
     [InlineData("actions=goto_table:3,output:1", "goto_table must be the last action")]

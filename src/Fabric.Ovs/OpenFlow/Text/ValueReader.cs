@@ -65,6 +65,7 @@ internal static class ValueReader
     private static (Bits128 Value, Bits128 Mask) ReadFlags(OxmField field, string text)
     {
         var names = FieldText.FlagNames(field);
+        if (text.Length == 0) throw new FormatException($"{field} needs a value");
         var signed = text[0] is '+' or '-';
         uint value = 0, mask = 0;
         for (var at = 0; at < text.Length;)
