@@ -183,6 +183,22 @@ public sealed partial class PodLinkTests
     }
 
     [SkippableFact]
+    public void A_route_whose_gateway_is_corrected_keeps_the_path_mtu()
+    {
+        ScratchNamespace.Require();
+        using var node = new ScratchNamespace();
+        using var pod = new ScratchNamespace();
+        using var host = RouteNetlink.OpenIn(node.Handle);
+        var (link, spec) = (new PodLink(host), Spec(pod) with { PathMtuBytes = 1300 });
+        link.Attach(spec);
+        Tool.Run("ip", "-n", pod.Name, "route", "replace", "default", "via", "10.1.0.9");
+
+        link.Attach(spec);
+
+        Assert.Matches(@"via 10\.1\.0\.1 .*mtu (lock )?1300", Tool.Run("ip", "-n", pod.Name, "route", "show", "default"));
+    }
+
+    [SkippableFact]
     public void A_host_link_with_a_foreign_alias_is_neither_adopted_nor_deleted()
     {
         ScratchNamespace.Require();
