@@ -15,6 +15,8 @@ internal sealed class KubeProxyRules(Func<string?> find, TimeProvider time, ILog
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMinutes(1);
 
+    private static readonly string[] s_families = ["ip", "ip6"];
+
     private const string NatChain = "KUBE-SERVICES";
 
     // Why the last check failed.
@@ -49,14 +51,14 @@ internal sealed class KubeProxyRules(Func<string?> find, TimeProvider time, ILog
         using (var nftables = Nftables.Open())
         {
             var tables = nftables.Run("list tables");
-            commands.AddRange(new[] { "ip", "ip6" }.Where(family => tables.Contains($"table {family} kube-proxy\n", StringComparison.Ordinal))
+            commands.AddRange(s_families.Where(family => tables.Contains($"table {family} kube-proxy\n", StringComparison.Ordinal))
                 .Select(family => $"nft delete table {family} kube-proxy"));
             // iptables-nft keeps its rules in tables of these names.
-            if (tables.Contains("table ip nat\n", StringComparison.Ordinal)
-                && nftables.Run("list chains ip").Contains($"chain {NatChain} ", StringComparison.Ordinal))
+            if (s_families.Any(family => tables.Contains($"table {family} nat\n", StringComparison.Ordinal)
+                && nftables.Run($"list chains {family}").Contains($"chain {NatChain} ", StringComparison.Ordinal)))
                 commands.Add(IptablesCleanup("nft"));
         }
-        if (IsInLegacyTables())
+        if (s_families.Any(IsInLegacyTables))
             commands.Add(IptablesCleanup("legacy"));
         using (var netlink = RouteNetlink.Open())
         {
@@ -70,13 +72,14 @@ internal sealed class KubeProxyRules(Func<string?> find, TimeProvider time, ILog
         new[] { "iptables", "ip6tables" }.Select(tool => $"{tool}-{variant}-save | grep -v KUBE- | {tool}-{variant}-restore"));
 
     /// <summary>Reads the rules as iptables-legacy does. Querying a table that does not exist would make the kernel load it.</summary>
-    private static bool IsInLegacyTables()
+    private static bool IsInLegacyTables(string family)
     {
-        const string names = "/proc/thread-self/net/ip_tables_names";
-        const int level = 0, getInfo = 64, getEntries = 65, nameLength = 32, sizeAt = 80, infoLength = 84, headerLength = 40;
+        var names = $"/proc/thread-self/net/{family}_tables_names";
+        var (addressFamily, level) = family == "ip" ? (AddressFamily.InterNetwork, 0) : (AddressFamily.InterNetworkV6, 41);
+        const int getInfo = 64, getEntries = 65, nameLength = 32, sizeAt = 80, infoLength = 84, headerLength = 40;
         if (!File.Exists(names) || !File.ReadLines(names).Contains("nat"))
             return false;
-        using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Raw, ProtocolType.Raw);
+        using var socket = new Socket(addressFamily, SocketType.Raw, ProtocolType.Raw);
         var info = new byte[infoLength];
         "nat"u8.CopyTo(info);
         socket.GetRawSocketOption(level, getInfo, info);

@@ -29,6 +29,21 @@ public sealed class KubeProxyRulesTests
         Assert.Null(entered.Run(KubeProxyRules.FindCleanupCommands));
     }
 
+    [SkippableTheory]
+    [InlineData(KubeProxyMode.IptablesNft, "ip6tables-nft")]
+    [InlineData(KubeProxyMode.IptablesLegacy, "ip6tables-legacy")]
+    public void Rules_are_found_on_a_node_with_IPv6_only(KubeProxyMode mode, string tool)
+    {
+        var missing = LabKubeProxy.Missing(mode);
+        Skip.If(missing is not null, missing);
+        using var node = LabNamespace.Create("node");
+        using var entered = NetworkNamespace.Open(node.NetnsPath);
+
+        node.Run(tool, "-w", "10", "-t", "nat", "-N", "KUBE-SERVICES");
+
+        Assert.Contains($"{tool}-restore", entered.Run(KubeProxyRules.FindCleanupCommands), StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task Why_they_can_not_be_looked_for_is_told_once()
     {
