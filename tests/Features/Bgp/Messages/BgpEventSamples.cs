@@ -11,6 +11,7 @@ internal sealed class BgpEventSamples : IEventSamples
         ["bgp-session-changed-1"] = Session(),
         ["cluster-event-observed-1.bgp-routes"] = Routes(),
         ["bgp-routes-changed-1"] = Routes(),
+        ["bgp-routes-changed-1.pool"] = Routes() with { Advertised = [new BgpRoute(Cidr.Parse("10.60.1.0/28"), BgpRouteKind.PodIPPool, "PodIPPool web", 7)] },
     };
 
     private static BgpSessionChanged Session() =>

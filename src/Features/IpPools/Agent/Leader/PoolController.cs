@@ -94,7 +94,7 @@ internal sealed class PoolController(LeaderTerm term, PoolWatch poolWatch, IKube
         var usage = PoolUsage.CreateLookup(State);
         refusals.ForEach(entry => Publish(entry.Object, entry.Refusal, usage));
         _writer.Commit();
-        if (term.Members.EventLevel >= IpPoolsFeature.Level)
+        if (!refusals.Exists(entry => entry.Refusal?.Reason == ReadyCondition.UpgradePending))
             return null;
         // The leader finalizes an upgrade after this step.
         term.NeedsNewestFormat = true;
@@ -109,7 +109,7 @@ internal sealed class PoolController(LeaderTerm term, PoolWatch poolWatch, IKube
         if (pool.Subnets.FirstOrDefault(subnet => !families.Contains(subnet.Cidr.IsV6)) is { Cidr: var cidr })
             return ReadyCondition.False(ReadyCondition.Invalid, $"the cluster has no {cidr.Network.Family} pod network: remove {cidr}");
         return term.Members.EventLevel >= IpPoolsFeature.Level ? null
-            : ReadyCondition.False("UpgradePending", "pools need the cluster's upgrade to be final: run kubectl fabric upgrade finalize");
+            : ReadyCondition.False(ReadyCondition.UpgradePending, "pools need the cluster's upgrade to be final: run kubectl fabric upgrade finalize");
     }
 
     private async Task<AskResult> SetAsync(ObservedPool observed, CancellationToken cancellationToken)
