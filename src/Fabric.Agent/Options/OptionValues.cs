@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
+using System.Text;
 using Fabric.Actors;
 using Fabric.Messages;
 
@@ -92,8 +93,8 @@ public sealed class OptionValues(RawOptions raw, ICollection<string> errors)
     public string SocketPath(string name)
     {
         var text = AbsolutePath(name);
-        if (text.Length > 107)
-            errors.Add($"{raw.Source(name)}: the path of a unix socket has at most 107 bytes, this one {text.Length}");
+        if (Encoding.UTF8.GetByteCount(text) is > 107 and var length)
+            errors.Add($"{raw.Source(name)}: the path of a unix socket has at most 107 bytes, this one {length}");
         return text;
     }
 
@@ -130,7 +131,7 @@ public sealed class OptionValues(RawOptions raw, ICollection<string> errors)
     {
         var text = raw.Text(name)!;
         var unit = text.EndsWith("ms", StringComparison.Ordinal) ? "ms" : text.Length > 0 ? text[^1..] : "";
-        var seconds = unit switch { "ms" => 0.001, "s" => 1, "m" => 60, "h" => 3600, _ => 0.0 };
+        var seconds = unit switch { "ms" => 0.001, "s" => 1, "m" => 60, "h" => 3600, "d" => 86_400, _ => 0.0 };
         if (seconds > 0
             && double.TryParse(text.AsSpan(0, text.Length - unit.Length), NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var number))
         {

@@ -99,6 +99,7 @@ public sealed class NodeOptionsTests
     [InlineData("lease-duration", "10", "--lease-duration: '10' is not a time from 1s to 600s, like 500ms, 10s or 5m")]
     [InlineData("lease-duration", "500ms", "--lease-duration: '500ms' is not a time from 1s to 600s")]
     [InlineData("quarantine", "99999999999999h", "--quarantine: '99999999999999h' is not a time from 0s to 86400s")]
+    [InlineData("admin-socket", "/ääääääääääääääääääääääääääääääääääääääääääääääääääääää", "--admin-socket: the path of a unix socket has at most 107 bytes, this one 109")]
     [InlineData("quarantine", "", "--quarantine: '' is not a time from 0s to 86400s")]
     [InlineData("journal-retention", "long", "--journal-retention: 'long' must be a number with s, m, h or d, like 36h or 7d")]
     [InlineData("journal-size", "512", "--journal-size: '512' must be a number with KiB, MiB or GiB, like 512MiB")]
