@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Runtime.ExceptionServices;
 using Fabric.Datapath.Drivers;
 using Fabric.Entities;
 using Fabric.Messages;
@@ -17,7 +18,7 @@ internal sealed class ConnectionCleanup(ISwitch ovs, FlowPlan plan, Action onFlu
     private readonly HashSet<(AttachmentId, int)> _flushed = [];
     private readonly List<CtFlush> _stale = [];
     private bool _isRunning;
-    private SwitchException? _failure;
+    private ExceptionDispatchInfo? _failure;
 
     public bool HasFlushed(PortState port) => _flushed.Contains(KeyOf(port));
 
@@ -31,7 +32,7 @@ internal sealed class ConnectionCleanup(ISwitch ovs, FlowPlan plan, Action onFlu
         if (_failure is { } failure)
         {
             _failure = null;
-            throw failure;
+            failure.Throw();
         }
         if (_isRunning)
             return;
@@ -54,14 +55,15 @@ internal sealed class ConnectionCleanup(ISwitch ovs, FlowPlan plan, Action onFlu
                 await ovs.FlushConnectionsAsync(addresses, cancellationToken);
             _flushed.UnionWith(ports.Select(KeyOf));
         }
-        catch (SwitchException e)
-        {
-            _failure = e;
-        }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
             // The port stays in the journal, and the next agent flushes.
             return;
+        }
+        catch (Exception e)
+        {
+            // This task is not awaited, so the reconciler gets the exception with its next call.
+            _failure = ExceptionDispatchInfo.Capture(e);
         }
         _isRunning = false;
         onFlushed();

@@ -82,6 +82,10 @@ internal sealed class OvsCleanup : IAsyncDisposable
             {
                 throw new IOException($"port {port.Name} can't be removed from bridge {bridge.Name}: {e.Message}", e);
             }
+            catch (OperationCanceledException e) when (!cancellationToken.IsCancellationRequested)
+            {
+                throw new IOException($"port {port.Name} can't be removed from bridge {bridge.Name}: ovsdb-server does not answer", e);
+            }
         }
     }
 

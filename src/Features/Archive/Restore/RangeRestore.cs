@@ -57,8 +57,12 @@ public sealed class RangeRestore(ISegmentSource source, HistoryRange range)
         var chosen = new List<StoredSegment>();
         foreach (var hour in segments.GroupBy(segment => SegmentId.HourOf(segment.Id.From)).Reverse())
         {
-            if (Interlocked.Add(ref _usedBytes, hour.Sum(segment => segment.SizeBytes)) > MaxBytes)
+            var bytes = hour.Sum(segment => segment.SizeBytes);
+            if (Interlocked.Add(ref _usedBytes, bytes) > MaxBytes)
+            {
+                Interlocked.Add(ref _usedBytes, -bytes);
                 break;
+            }
             chosen.InsertRange(0, hour);
         }
         return chosen;

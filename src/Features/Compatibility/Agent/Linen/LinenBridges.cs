@@ -23,8 +23,8 @@ public sealed record LinenRequirement(NetworkName Network, InterfaceName LinuxBr
     public static LinenRequirement? Parse(string text) =>
         text.Split(' ') is [var network, var bridge, var controller, var vteps]
         && NetworkName.TryParse(network, null, out var name) && InterfaceName.TryParse(bridge, null, out var link)
-            ? new LinenRequirement(name, link, [.. vteps.Split(',', StringSplitOptions.RemoveEmptyEntries).Select(v => IpAddress.Parse(v, null))],
-                controller == "-" ? null : controller)
+        && vteps.Split(',', StringSplitOptions.RemoveEmptyEntries) is var addresses && addresses.All(text => IpAddress.TryParse(text, null, out _))
+            ? new LinenRequirement(name, link, [.. addresses.Select(text => IpAddress.Parse(text, null))], controller == "-" ? null : controller)
             : null;
 }
 

@@ -60,11 +60,12 @@ internal sealed class Ovn4nfvObjectWriter(IKubernetesApi api, Ovn4nfvKind kind, 
         var isAnnotated = vni is null || stored.Metadata.Annotations?.GetValueOrDefault(VniKey) == vni;
         var hasFinalizer = finalizers.Contains(kind.Finalizer);
         // An object that is being deleted can't get a new finalizer.
-        if (isAnnotated && (hasFinalizer == result.NeedsFinalizer || isDeleted && result.NeedsFinalizer))
+        var keepsFinalizers = hasFinalizer == result.NeedsFinalizer || isDeleted && result.NeedsFinalizer;
+        if (isAnnotated && keepsFinalizers)
             return;
         var metadata = new ObjectMeta(ResourceVersion: stored.Metadata.ResourceVersion,
             Annotations: isAnnotated ? null : ImmutableSortedDictionary<string, string>.Empty.Add(VniKey, vni!),
-            Finalizers: hasFinalizer == result.NeedsFinalizer ? null : hasFinalizer ? finalizers.Remove(kind.Finalizer) : finalizers.Add(kind.Finalizer));
+            Finalizers: keepsFinalizers ? null : hasFinalizer ? finalizers.Remove(kind.Finalizer) : finalizers.Add(kind.Finalizer));
         await api.PatchAsync(kind.Resource, ns, name, ApiPatch.Merge.Of(metadata), null, cancellationToken);
     }
 
