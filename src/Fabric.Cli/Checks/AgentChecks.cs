@@ -43,7 +43,7 @@ internal sealed class AgentChecks(Kubectl kubectl, KubectlReader api)
             if (output.StartsWith('{'))
                 _statuses[node.Name] = JsonSerializer.Deserialize(output, AdminJson.Default.StatusResult)!;
             else
-                errors[node.Name] = error.Split('\n')[0];
+                errors[node.Name] = error.Length > 0 ? error.Split('\n')[0] : "fabric status printed nothing";
         });
         List<CheckResult> results = [.. nodes.Select(node =>
             Evaluate(node, reported.GetValueOrDefault(node.Name), _statuses.GetValueOrDefault(node.Name), errors.GetValueOrDefault(node.Name)))];

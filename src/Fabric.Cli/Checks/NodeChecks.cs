@@ -26,11 +26,16 @@ internal sealed class NodeChecks(CheckRun run, AgentChecks agents, SizingChecks 
     }
 
     /// <summary>The result for a <c>fabric-node</c> that has printed no report.</summary>
-    public static CheckResult CommandFailure(string check, int exitCode, string error) => CheckResult.Fail(exitCode == ExitCode.Usage ? "options" : check,
-        string.Join("; ", error.Split('\n').Where(line => !line.StartsWith("command terminated", StringComparison.Ordinal)))
-            .Replace("fabric-node: ", "", StringComparison.Ordinal).Replace(" in /dev/stdin", "", StringComparison.Ordinal)
-                .Replace("/dev/stdin: ", "", StringComparison.Ordinal),
-        null);
+    public static CheckResult CommandFailure(string check, int exitCode, string error)
+    {
+        var reason = string.Join("; ", error.Split('\n').Where(line => !line.StartsWith("command terminated", StringComparison.Ordinal)))
+            .Replace("fabric-node: ", "", StringComparison.Ordinal)
+            .Replace(" in /dev/stdin", "", StringComparison.Ordinal)
+            .Replace("/dev/stdin: ", "", StringComparison.Ordinal);
+        if (reason.Length == 0)
+            reason = $"fabric-node exited with code {exitCode} and printed nothing";
+        return CheckResult.Fail(exitCode == ExitCode.Usage ? "options" : check, reason, null);
+    }
 
     private async Task<NodeReport> InspectAsync(ClusterNode node, TemporaryPod pod, ClusterNode[] group)
     {

@@ -50,7 +50,7 @@ internal sealed class ConntrackWatch(Func<NodeState> state, string runDirectory,
         }
         else if (_loggedFault is not null && Load.Usage < RecoveryThreshold)
         {
-            log.LogInformation("the conntrack table is below 90% of its limit again");
+            log.LogInformation("the conntrack table is below {Percent}% of its limit again", RecoveryThreshold * 100);
             _loggedFault = null;
         }
     }

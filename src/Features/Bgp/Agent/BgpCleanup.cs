@@ -32,7 +32,7 @@ internal sealed class BgpCleanup(BgpOptions options, BgpJournal journal, TimePro
         }
         catch (Exception e) when (e is BgpSpeakerException or NetlinkException or SystemCallException)
         {
-            log.LogInformation("the BGP configuration of an earlier run could not be removed from FRR: {Reason}", e.Message);
+            log.LogInformation("the BGP configuration of an earlier run could not be removed: {Reason}", e.Message);
         }
     }
 }

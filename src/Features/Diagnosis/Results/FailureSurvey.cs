@@ -99,7 +99,7 @@ internal sealed class FailureSurvey(EvidenceSource source, string scope, Func<At
             .OrderByDescending(group => group.Where(attempt => !attempt.IsSuccess).Sum(attempt => attempt.Count)).ToList();
         if (candidates.Count > MaxConnections)
         {
-            notes.Add($"{DiagnosisText.Count(candidates.Count - MaxConnections, "smaller connection")} of this kind were not examined: "
+            notes.Add($"this report omits {DiagnosisText.Count(candidates.Count - MaxConnections, "smaller connection")} of this kind: "
                 + "fabric observe --failed lists all.");
         }
         var plans = new List<RoutePlan>();

@@ -203,7 +203,7 @@ public sealed class NetworkChainReconciler(IKubernetesApi api, KnownPods pods, N
         {
             // Do not let this failure block the other chains.
             if (_fault != e.Message)
-                log.LogWarning("{Problem}; the status of NetworkChaining {Chain} can't be written: {Reason}",
+                log.LogWarning("{Problem}; the Event for NetworkChaining {Chain} can't be written: {Reason}",
                     message, ObjectKey.Of(stored), _fault = e.Message);
         }
     }

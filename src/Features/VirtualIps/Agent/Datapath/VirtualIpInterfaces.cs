@@ -38,7 +38,7 @@ internal sealed class VirtualIpInterfaces(IEnumerable<Link> links, IEnumerable<I
         var chosen = bestMatch ?? underlay.OrderBy(u => u.IsV6 != address.IsV6).SelectMany(u => _hostAddresses[u]).FirstOrDefault(IsNotLoopback);
         if (chosen is null)
         {
-            fault = "it is in no interface's subnet, and the node's underlay interface does not use ARP: "
+            fault = "it is in no interface's subnet, and the node's underlay address is missing or on a loopback interface: "
                 + "give the pool addresses of a subnet that this host is in";
         }
         return chosen is null ? null : LinkOf(chosen);
