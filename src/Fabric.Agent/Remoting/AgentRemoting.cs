@@ -89,7 +89,7 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
             catch (Exception e)
             {
                 _lastError = $"this agent can't join the others: {e.Message}";
-                log.LogWarning("this agent can't join the Akka cluster, retrying: {Reason}", e.Message);
+                log.LogWarning("remoting: this agent can't join the Akka cluster, retrying: {Reason}", e.Message);
                 changes.Raise();
             }
             try
@@ -279,7 +279,7 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
     /// <summary>Forwards Akka's log at debug level, because it reports even a peer's restart with a stack trace.</summary>
     private void Log(LogEvent e)
     {
-        log.LogDebug("Akka {AkkaLevel}: {Event}", e.LogLevel(), e.Message);
+        log.LogDebug("remoting: Akka {AkkaLevel}: {Event}", e.LogLevel(), e.Message);
         _associations.OnAkkaLog(e);
     }
 }

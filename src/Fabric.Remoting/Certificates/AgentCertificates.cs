@@ -130,7 +130,7 @@ public sealed class AgentCertificates
         {
             _readFault = $"the cluster's certificate authority can't be read: {e.Message}";
             if (_failures.RecordFailure())
-                _log.LogWarning("the cluster's certificate authority can't be read: {Reason}", e.Message);
+                _log.LogWarning("remoting: the cluster's certificate authority can't be read: {Reason}", e.Message);
         }
         Renew();
     }

@@ -96,7 +96,7 @@ internal sealed class ClusterContext(AgentClusterOptions options, IClusterStore 
     {
         if (Interlocked.Exchange(ref current, fault) is not null || fault is null)
             return;
-        log.LogWarning("this agent's membership in the Akka cluster can't be updated, retrying: {Reason}", fault);
+        log.LogWarning("remoting: this agent's membership in the Akka cluster can't be updated, retrying: {Reason}", fault);
         Observations.Changed.Raise();
     }
 }

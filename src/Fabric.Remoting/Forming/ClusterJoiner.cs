@@ -67,7 +67,7 @@ internal sealed class ClusterJoiner(ClusterContext context, AkkaCluster cluster,
             return;
         gate.Open();
         _foundedEpoch = epoch;
-        context.Log.LogInformation("founding a new Akka cluster with epoch {Epoch}", epoch);
+        context.Log.LogInformation("remoting: founding a new Akka cluster with epoch {Epoch}", epoch);
         cluster.Join(cluster.SelfAddress);
     }
 

@@ -63,7 +63,7 @@ internal sealed class MemberMode(ClusterContext context)
             await using var gate = new RejoinGate(context, system.System, slot.Number, _watcher.Changed);
             var joiner = new ClusterJoiner(context, system.Cluster, gate, joinsFirstSlot);
             var end = await new MemberIncarnation(context, system, slot, _watcher, joiner).RunAsync(cancellationToken);
-            context.Log.LogInformation("restarting the actor system: {Reason}", end.Reason);
+            context.Log.LogInformation("remoting: restarting the actor system: {Reason}", end.Reason);
             return end;
         }
         finally

@@ -48,7 +48,7 @@ internal sealed class RejoinGate(ClusterContext context, ActorSystem system, int
         if (!nodes.IsEmpty && Partition?.Nodes.SequenceEqual(nodes) != true)
         {
             Partition = new Partition(nodes, Partition?.Since ?? context.Time.GetUtcNow());
-            context.Log.LogWarning("this agent has no connection with {Nodes}, and rejoins once it reconnects", string.Join(", ", nodes));
+            context.Log.LogWarning("remoting: this agent has no connection with {Nodes}, and rejoins once it reconnects", string.Join(", ", nodes));
         }
         return false;
     }

@@ -18,24 +18,31 @@ public sealed class AssociationLog(ILogger log, TimeProvider time)
     public void OnAkkaLog(LogEvent e)
     {
         if (e.LogLevel() >= Akka.Event.LogLevel.WarningLevel && $"{e.Message}".Split('\n')[0] is var text
-            && (text.Contains("associat", StringComparison.OrdinalIgnoreCase) || text.Contains("quarantin", StringComparison.OrdinalIgnoreCase)))
-            LogOnce("Akka: {Reason}", e.Cause is { } cause ? $"{text.Trim()} ({cause.GetBaseException().Message})" : text.Trim());
+            && (text.Contains("associat", StringComparison.OrdinalIgnoreCase) || text.Contains("quarantin", StringComparison.OrdinalIgnoreCase))
+            && ShouldLog($"{text} {e.Cause?.GetBaseException().Message}"))
+            log.LogInformation("remoting: Akka: {Reason}", e.Cause is { } cause ? $"{text.Trim()} ({cause.GetBaseException().Message})" : text.Trim());
     }
 
-    internal void LogClosed(string? host, bool isInbound, string cause) =>
-        LogOnce("the connection {Direction} {Peer} ended: {Reason}", isInbound ? "from" : "to", host, cause);
+    internal void LogClosed(string? host, bool isInbound, string cause)
+    {
+        var direction = isInbound ? "from" : "to";
+        if (ShouldLog($"{direction} {host} {cause}"))
+            log.LogInformation("remoting: the connection {Direction} {Peer} ended: {Reason}", direction, host, cause);
+    }
 
-    internal void LogConnectFailed(string? host, string cause) => LogOnce("no connection to {Peer}: {Reason}", host, cause);
+    internal void LogConnectFailed(string? host, string cause)
+    {
+        if (ShouldLog($"{host} {cause}"))
+            log.LogInformation("remoting: no connection to {Peer}: {Reason}", host, cause);
+    }
 
-    private void LogOnce(string template, params object?[] values)
+    private bool ShouldLog(string key)
     {
         lock (_reported)
         {
             foreach (var old in _reported.Where(r => time.GetElapsedTime(r.Value) >= RepeatAfter).Select(r => r.Key).ToArray())
                 _reported.Remove(old);
-            if (_reported.Count >= MaxReports || !_reported.TryAdd(string.Join('\n', [template, .. values]), time.GetTimestamp()))
-                return;
+            return _reported.Count < MaxReports && _reported.TryAdd(key, time.GetTimestamp());
         }
-        log.LogInformation(template, values);
     }
 }

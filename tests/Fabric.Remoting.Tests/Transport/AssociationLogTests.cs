@@ -47,9 +47,10 @@ public sealed class AssociationLogTests
         foreach (var text in (string[])[$"{Quarantine}\n   at Akka.Remote", "Scheduled sending of heartbeat was delayed", Quarantine])
             log.OnAkkaLog(new Warning("remoting", GetType(), text));
 
-        Assert.Equal([$"Akka: {Quarantine}"], _said);
+        Assert.Equal([$"remoting: Akka: {Quarantine}"], _said);
     }
 
     private Task SaysAsync(string text) =>
-        Wait.UntilAsync(() => _said.Any(s => s.StartsWith(text, StringComparison.Ordinal)), () => $"'{text}' is among: {string.Join('\n', _said)}");
+        Wait.UntilAsync(() => _said.Any(s => s.StartsWith($"remoting: {text}", StringComparison.Ordinal)),
+            () => $"'{text}' is among: {string.Join('\n', _said)}");
 }
