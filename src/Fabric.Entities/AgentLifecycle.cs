@@ -22,7 +22,7 @@ public sealed class AgentLifecycle : IRecordEntity<AgentLifecycle.State>
 
     public string StateManifest => "node-life/1";
 
-    public JsonTypeInfo<State> StateJson => NodeStateJson.Default.NodeLifeState;
+    public JsonTypeInfo<State> StateJson => NodeStateJson.Default.AgentLifecycleState;
 
     public State Initial { get; } = new(null, 0);
 

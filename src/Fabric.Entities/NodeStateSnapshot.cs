@@ -76,7 +76,7 @@ public static class NodeStateSnapshot
 [JsonSerializable(typeof(Tunnel.State), TypeInfoPropertyName = "TunnelState")]
 [JsonSerializable(typeof(NodeNetworks.State), TypeInfoPropertyName = "NodeNetworksState")]
 [JsonSerializable(typeof(FlowRecorder.State), TypeInfoPropertyName = "FlowRecorderState")]
-[JsonSerializable(typeof(AgentLifecycle.State), TypeInfoPropertyName = "NodeLifeState")]
+[JsonSerializable(typeof(AgentLifecycle.State), TypeInfoPropertyName = "AgentLifecycleState")]
 [JsonSerializable(typeof(ClusterObserver.State), TypeInfoPropertyName = "ClusterObserverState")]
 [JsonSerializable(typeof(PortState), TypeInfoPropertyName = "PortState")]
 [JsonSerializable(typeof(NodeState), TypeInfoPropertyName = "NodeState")]

@@ -52,7 +52,7 @@ public sealed class CauseTests
         Assert.Contains("not one of Fabric's cookies", found.Remark, StringComparison.Ordinal);
         Assert.Contains("drift repaired", found.Drift!.Text, StringComparison.Ordinal);
         Assert.Null(never.Drift);
-        Assert.Contains("no such flow was found on the bridge as drift either", never.Remark, StringComparison.Ordinal);
+        Assert.Contains("the journal has no record of another program adding it either", never.Remark, StringComparison.Ordinal);
     }
 
     [Theory]

@@ -45,7 +45,7 @@ internal static class AppendRules
     };
 
     public static JournalException TextCollision(PersistenceId stream, long id) => new($"append to {stream}",
-        $"text {id} is already stored with other content", isTransient: false);
+        $"ID {id} of the journal's string table already maps to a different string", isTransient: false);
 
     public static JournalException AppendToProjection(PersistenceId stream) => new($"append to {stream}",
         "the stream stores a projection's snapshots and takes no events", isTransient: false);

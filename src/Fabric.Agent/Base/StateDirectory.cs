@@ -42,7 +42,7 @@ public sealed class StateDirectory : IDisposable
     public bool IsBootConfirmed(string bootId) =>
         File.Exists(ConfirmedBootPath) && File.ReadAllText(ConfirmedBootPath).Trim() == bootId;
 
-    public void ConfirmBoot(string bootId)
+    public void MarkCidrsConfirmed(string bootId)
     {
         if (!IsBootConfirmed(bootId))
             WriteSynced(ConfirmedBootPath, bootId);

@@ -57,7 +57,7 @@ public sealed class ClusterLink(
     };
 
     /// <summary>
-    /// Whether the meshes of all this node's networks have been read to their ends since the start, and their tunnels are in the journal.
+    /// Whether the agent has caught up with the mesh events of all its networks since it started, and their tunnels are in the journal.
     /// </summary>
     public bool HasSynced => _mesh is { IsApplied: true } && _networkMeshes is { AreApplied: true };
 
@@ -201,8 +201,8 @@ public sealed class ClusterLink(
 /// <summary>The host functions that the cluster code needs.</summary>
 /// <param name="OpenStore">Fails with <see cref="JournalException"/> while the store can't be reached.</param>
 /// <param name="RaiseIncarnation">Stores a higher incarnation; fails with <see cref="IOException"/>.</param>
-/// <param name="ConfirmBoot">Records that the store has confirmed this node's pod CIDRs since the host booted.</param>
-public sealed record ClusterAccess(Func<IClusterStore> OpenStore, Action<long> RaiseIncarnation, Action ConfirmBoot, ICheckpointStore Checkpoints);
+/// <param name="MarkCidrsConfirmed">Records that the store has confirmed this node's pod CIDRs since the host booted.</param>
+public sealed record ClusterAccess(Func<IClusterStore> OpenStore, Action<long> RaiseIncarnation, Action MarkCidrsConfirmed, ICheckpointStore Checkpoints);
 
 /// <summary>The parts of this node that the cluster's streams act on.</summary>
 public sealed record LocalNodeServices(

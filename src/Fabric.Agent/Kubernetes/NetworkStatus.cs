@@ -17,7 +17,7 @@ internal static class NetworkStatus
     /// <returns>Null if no write is needed: the annotation is up to date, or another program has written it.</returns>
     public static string? Of(string? current, PortState primary, IReadOnlyCollection<PortState> secondaries)
     {
-        // Multus can be absent only if the runtime itself calls Fabric for the pod's primary interface.
+        // If Fabric does not provide the pod's primary interface, Multus has called it and owns the annotation.
         if (primary.Request!.Attachment.IfName.Value != PodAnnotations.PrimaryInterface || current is not null && !ListsAll(current, [primary, .. secondaries]))
             return null;
         var text = new JsonArray([Entry(primary, isDefault: true), .. secondaries.Select(p => Entry(p, isDefault: false))]).ToJsonString();

@@ -47,7 +47,7 @@ internal sealed class HostLinks(RouteNetlink host, IngressDrop ingressDrop, bool
     private IReadOnlyList<int> FindWrongRateLimits(ImmutableArray<HostLinkRequest> desired)
     {
         var limits = desired.Where(w => w.Ingress is not null).DistinctBy(w => w.IfIndex).ToDictionary(w => w.IfIndex, w => BucketOf(w.Ingress!));
-        return limits.Count == 0 ? [] : host.FindOtherRates(limits);
+        return limits.Count == 0 ? [] : host.FindWrongRateLimits(limits);
     }
 
     private bool NeedsIngressDrop(HostLinkRequest request) => request.IsUserspace ?? isUserspace;

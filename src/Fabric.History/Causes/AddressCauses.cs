@@ -44,7 +44,8 @@ public sealed class AddressCauses(NodeHistory history)
                 continue;
             var released = await FindLastEventAsync(pool, past.Moment, e => e is PoolEvent.AddressReleased r && r.Address == address, cancellationToken);
             found.Add(new AddressFinding($"{address} is quarantined in {pool} until {FormatTime(state.Allocator.Quarantined[address] + Allocator<IpAddress>.Quarantine)}: "
-                + "no pod has it, and a pod gets it before then only by requesting it, or if no other address is free", await ChainAsync(released, cancellationToken)));
+                + "no pod has it, and a pod gets it before then only by requesting it, or if no other address is free",
+                await ChainAsync(released, cancellationToken)));
         }
         return found;
     }

@@ -54,7 +54,7 @@ public sealed class FlowFinder(NodeHistory history)
             { } cookie when Cookie.TryRead(cookie, out _) => $"0x{cookie:x} looks like one of Fabric's cookies, but this journal knows no cause for it",
             { } cookie => $"0x{cookie:x} is not one of Fabric's cookies, which begin with 0xf",
         };
-        return message + (isDrift ? "" : "; no such flow was found on the bridge as drift either, as far back as the journal reaches");
+        return message + (isDrift ? "" : "; the journal has no record of another program adding it either");
     }
 
     /// <summary>The newest event that reports such a flow as drift.</summary>

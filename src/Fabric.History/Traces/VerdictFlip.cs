@@ -35,7 +35,7 @@ public sealed record VerdictHistory(
     public DateTimeOffset? BeginsAt { get; init; }
 
     /// <summary>Whether the source or target did not exist until the first verdict change.</summary>
-    public bool BeginsWithFlip { get; init; }
+    public bool HasNoInitialVerdict { get; init; }
 
     /// <summary>Notes from features on the final verdict, one sentence each.</summary>
     public ImmutableArray<string> Notes { get; init; } = [];

@@ -57,7 +57,7 @@ public static class VerdictReplay
         var (last, events) = (first, 0L);
         // Whether the last recorded verdict is that the source or target does not exist.
         var isAbsent = IsAbsent(first, nodes);
-        var (lastSince, beginsAt, beginsWithFlip) = (began, (DateTimeOffset?)null, false);
+        var (lastSince, beginsAt, hasNoInitialVerdict) = (began, (DateTimeOffset?)null, false);
         HashSet<FeatureJournal?> usedJournals = [first.Destination.Journal];
         while (Earliest(timelines) is { } timeline)
         {
@@ -85,7 +85,7 @@ public static class VerdictReplay
             }
             else if (appears || current.IsAnswered != last.IsAnswered)
             {
-                beginsWithFlip |= appears && flips.Count == 0;
+                hasNoInitialVerdict |= appears && flips.Count == 0;
                 flips.Add(new VerdictFlip(timeline.History, timeline.Node, e, last, current, nodes, after, WasTransient: false));
                 isAbsent = IsAbsent(current, after);
             }
@@ -97,7 +97,7 @@ public static class VerdictReplay
         gaps.InsertRange(0, timelines.SelectMany(t => t.GapsOf(usedJournals)));
         var result = new VerdictHistory(query, began, first, last, flips.ToImmutable(), events, gaps.ToImmutable());
         return flips.Count == 0 && beginsAt is not null && last.HasSourceAndTarget
-            ? result with { First = last, BeginsAt = lastSince } : result with { BeginsAt = beginsAt, BeginsWithFlip = beginsWithFlip };
+            ? result with { First = last, BeginsAt = lastSince } : result with { BeginsAt = beginsAt, HasNoInitialVerdict = hasNoInitialVerdict };
     }
 
     /// <summary>Whether the source or target does not exist, or is a pod whose flows are not programmed yet.</summary>

@@ -26,8 +26,8 @@ public static class WhyReport
         {
             Notes = history.Notes,
             Until = history.Until,
-            BeginsWithPod = history.BeginsAt is not null,
-            BeginsWithFlip = history.BeginsWithFlip,
+            StartsAtPodCreation = history.BeginsAt is not null,
+            HasNoInitialVerdict = history.HasNoInitialVerdict,
         };
     }
 }
@@ -50,11 +50,11 @@ public sealed record WhyResult([property: JsonPropertyName("question")] string Q
 
     /// <summary>Whether the source or target did not exist before <see cref="Since"/>.</summary>
     [JsonIgnore]
-    public bool BeginsWithPod { get; init; }
+    public bool StartsAtPodCreation { get; init; }
 
     /// <summary>Whether the source or target did not exist before the first change, so that <see cref="Before"/> is not a failure.</summary>
     [JsonIgnore]
-    public bool BeginsWithFlip { get; init; }
+    public bool HasNoInitialVerdict { get; init; }
 }
 
 /// <summary>An event that changed the verdict.</summary>

@@ -10,7 +10,7 @@ public sealed partial class RouteNetlink
         writer => TokenBucketMessage.Write(writer, linkIndex, bucket));
 
     /// <summary>Returns the devices whose rate limit is missing or differs.</summary>
-    public IReadOnlyList<int> FindOtherRates(IReadOnlyDictionary<int, TokenBucket> wanted)
+    public IReadOnlyList<int> FindWrongRateLimits(IReadOnlyDictionary<int, TokenBucket> wanted)
     {
         var actual = _socket
             .List("list queueing disciplines", TokenBucketMessage.Get, TokenBucketMessage.WriteList, static body => TokenBucketMessage.Parse(body))

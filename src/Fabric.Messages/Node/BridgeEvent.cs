@@ -55,6 +55,7 @@ public abstract record BridgeEvent : IEvent
         [JsonIgnore]
         public int PodMtuBytes => DirectMtuBytes ?? MtuBytes;
 
+        /// <summary>Interned with this event, so that a flow's cookie can be resolved to its stream.</summary>
         [JsonIgnore]
         public ImmutableArray<(long Id, string Text)> Texts
         {

@@ -29,6 +29,7 @@ public abstract record NetworkEvent : IEvent
     {
         public override NetworkName Network { get; init; } = Network;
 
+        /// <summary>Interned with this event, so that a flow's cookie can be resolved to its stream.</summary>
         [JsonIgnore]
         public ImmutableArray<(long Id, string Text)> Texts
         {

@@ -55,6 +55,7 @@ public abstract record PortEvent : IEvent
         [JsonIgnore]
         public RuntimeConfig Runtime => RuntimeConfig ?? (OwnerInterface is null ? RuntimeConfig.FromDigest(ConfigurationDigest) : null) ?? RuntimeConfig.None;
 
+        /// <summary>Interned with this event, so that a flow's cookie can be resolved to its stream.</summary>
         [JsonIgnore]
         public ImmutableArray<(long Id, string Text)> Texts
         {

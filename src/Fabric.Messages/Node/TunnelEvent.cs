@@ -35,6 +35,7 @@ public abstract record TunnelEvent : IEvent
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] ImmutableArray<MacAddress>? VtepMacs = null)
         : TunnelEvent, IInterningEvent
     {
+        /// <summary>Interned with this event, so that a flow's cookie can be resolved to its stream.</summary>
         [JsonIgnore]
         public ImmutableArray<(long Id, string Text)> Texts
         {

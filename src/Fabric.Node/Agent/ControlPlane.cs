@@ -160,7 +160,7 @@ internal static class ControlPlane
                 s.GetRequiredService<ClusterFeatures>(), s.GetService<IKubernetesLink>(), () =>
                 {
                     readiness.NeedsCidrConfirmation = false;
-                    access.ConfirmBoot();
+                    access.MarkCidrsConfirmed();
                 }, s.GetRequiredService<TimeProvider>(), s.GetRequiredService<ILoggerFactory>())
             {
                 Placement = s.GetService<SingletonPlacement>(),
@@ -185,7 +185,7 @@ internal static class ControlPlane
     {
         try
         {
-            directory.ConfirmBoot(bootId);
+            directory.MarkCidrsConfirmed(bootId);
         }
         catch (IOException e)
         {

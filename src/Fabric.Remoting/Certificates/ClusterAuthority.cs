@@ -39,7 +39,7 @@ internal sealed class ClusterAuthority
         }
         catch (Exception e) when (e is JsonException or CryptographicException)
         {
-            throw new FormatException($"the authority's record can't be read: {e.Message}", e);
+            throw new FormatException($"the stored CA certificate and key can't be parsed: {e.Message}", e);
         }
     }
 

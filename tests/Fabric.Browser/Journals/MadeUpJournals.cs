@@ -33,7 +33,7 @@ public sealed class MadeUpJournals : IAsyncLifetime
         await _nodes[0].AttachAsync(Client);
         await _nodes[1].AttachAsync(Database);
         clock.Pass(TimeSpan.FromMinutes(50));
-        var locked = new PodPolicies("shop", "database", null, IsClosed: false, IsIngressIsolated: true, IsEgressIsolated: false, [])
+        var locked = new PodPolicies("shop", "database", null, AwaitsPolicies: false, IsIngressIsolated: true, IsEgressIsolated: false, [])
         {
             IngressPolicies = [new PolicyRef("NetworkPolicy", "shop", "lock-database")],
         };

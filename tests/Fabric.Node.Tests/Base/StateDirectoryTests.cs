@@ -16,7 +16,7 @@ public sealed class StateDirectoryTests : IDisposable
     {
         using var directory = StateDirectory.Open(_folder.FullName);
         directory.SaveKubernetesAuthorities([.. before.Split(' ', StringSplitOptions.RemoveEmptyEntries)]);
-        directory.ConfirmBoot("boot");
+        directory.MarkCidrsConfirmed("boot");
         directory.SaveKubernetesAuthorities([.. after.Split(' ')]);
         Assert.Equal(isConfirmed, directory.IsBootConfirmed("boot"));
     }

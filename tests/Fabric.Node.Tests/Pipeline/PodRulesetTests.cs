@@ -43,7 +43,7 @@ public sealed class PodRulesetTests
         pair.Apply(Isolated(ingress: false, egress: true), Allow(1, ["with a port"]) with { Direction = PolicyDirection.Egress, HasNamedPorts = true });
         Assert.Equal((true, false, true), (await pair.ReachesAsync(70), await pair.ReachesAsync(71), await pair.IsReachedAsync(80)));
 
-        pair.Apply(Isolated(ingress: true, egress: true) with { IsClosed = true });
+        pair.Apply(Isolated(ingress: true, egress: true) with { AwaitsPolicies = true });
         Assert.Equal((false, false), (await pair.IsReachedAsync(80), await pair.ReachesAsync(70)));
         pair.Apply(null);
         Assert.True(await pair.IsReachedAsync(81));

@@ -17,7 +17,8 @@ public sealed class ConnectionEvaluatorTests
         await using var node = await WrittenNode.MakeAsync(1, new WrittenClock());
         var rule = new PolicyRule(1, new PolicyRef("NetworkPolicy", "shop", "web"), "egress-domains", PolicyDirection.Egress, PolicyTier.NetworkPolicy, 0,
             PolicyAction.Accept, null, [], null) { Domain = "api.example.org" };
-        var pod = new PodPolicies("shop", "web", null, IsClosed: false, IsIngressIsolated: false, IsEgressIsolated: true, [new AppliedRule(rule.Id, null)]);
+        var pod =
+            new PodPolicies("shop", "web", null, AwaitsPolicies: false, IsIngressIsolated: false, IsEgressIsolated: true, [new AppliedRule(rule.Id, null)]);
         await node.ChangePoliciesAsync(new PoliciesChanged("created", [], [], [], [], [pod], []) { Rules = [rule] });
         var tuple = new ConnectionTuple(IpAddress.Parse("10.244.1.5"), IpAddress.Parse("192.0.2.7"), PortRange.Tcp, 443);
         var connection = new MapConnection("shop/web", target, tuple, null, default, default, null)

@@ -10,7 +10,7 @@ internal static class WhyView
     {
         var now = DateTimeOffset.UtcNow;
         output.Write($"{result.Query}\n\n");
-        if (!result.BeginsWithFlip)
+        if (!result.HasNoInitialVerdict)
             output.Write($"{Mark(result.WasAnswered)} {Humanize.Time(result.Since, now)}  {result.Before}\n");
         foreach (var flip in result.Flips)
         {
@@ -26,7 +26,7 @@ internal static class WhyView
         }
         if (result.Flips.IsEmpty)
         {
-            output.Write(result.BeginsWithPod
+            output.Write(result.StartsAtPodCreation
                 ? $"  the packet has been {(result.IsAnswered ? "answered" : "unanswered")} for as long as both ends have existed\n"
                 : result.Before == result.Now ? $"  none of the {result.Events} events since then has changed that; look further back with --since\n"
                 : $"  the packet has been {(result.IsAnswered ? "answered" : "unanswered")} ever since\n");

@@ -41,7 +41,8 @@ internal sealed class DnsMetrics(NodeReader reader, AnswerLearner learner) : IMe
         evictions.WithLabels("names").IncTo(counts.EvictedByNames);
         evictions.WithLabels("addresses").IncTo(counts.EvictedByAddresses);
         var lost = metrics.Counter("fabric_dns_lost_packets_total",
-            "DNS packets that did not reach the agent, because of a pod's rate limit or a full queue. Held ones did not reach the pod either.", "cause");
+            "DNS packets that did not reach the agent, because of a pod's rate limit or a full queue. Intercepted answers did not reach the pod either.",
+            "cause");
         lost.WithLabels("rate").IncTo(counts.LostByRate);
         lost.WithLabels("queue").IncTo(counts.LostInQueues);
         metrics.Counter("fabric_dns_unread_packets_total", "DNS packets that the agent did not read, because too many were waiting.").IncTo(counts.Unread);

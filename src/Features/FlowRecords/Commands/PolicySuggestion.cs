@@ -66,7 +66,7 @@ internal sealed record PolicySuggestion(ImmutableArray<JsonObject> Policies, Imm
         var ingress = new PodFlow(flow.Target, flow.Source, PolicyDirection.Ingress, flow);
         if (!translation.Gateways.Contains(flow.Source.Address))
             yield return ingress;
-        // A pod reaches itself through its own Service, whichever address it is given on the way.
+        // Hairpin traffic: a pod reaches itself through its own Service, with or without SNAT.
         if (flow.Source.Address == flow.Target.Address)
             yield break;
         if (!translation.MayMasquerade(flow))
@@ -179,7 +179,7 @@ internal sealed record PolicySuggestion(ImmutableArray<JsonObject> Policies, Imm
                 ? "Only pods used it that way. If they use the ClusterIP instead, a policy can select them"
                 : "With externalTrafficPolicy: Local, a policy can name the clients";
             note($"{sides[0].Flow.PortName} is open to every client of a node port or load balancer, because nodes masquerade them. The rule allows "
-                + (isPublic ? "all addresses" : "today's nodes, and must be extended for a new one")
+                + (isPublic ? "all addresses" : "the current nodes, and must be extended for a new one")
                 + $". {remedy}");
         }
         else if (isPublic)

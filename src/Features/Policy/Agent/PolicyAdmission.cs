@@ -12,7 +12,7 @@ namespace Fabric.Policy.Agent;
 /// <summary>Finds the labels of a pod that is being attached. While its policies are unknown the pod is closed: only its own node can reach it.</summary>
 /// <remarks>Lives on the event loop.</remarks>
 /// <param name="enqueueChange">Receives a change to this node's policies, with its reason.</param>
-/// <param name="report">Receives each closed pod, with a human-readable message.</param>
+/// <param name="report">Receives each pod that is blocked ("closed") until its policies are known, with a human-readable message.</param>
 internal sealed class PolicyAdmission(
     IKubernetesApi api, LocalPolicyPods localPods, PolicyObjects objects, SliceWriter<PolicyState, PoliciesChanged> journal,
     Action<string, Action<NodePolicies>> enqueueChange,
@@ -86,8 +86,9 @@ internal sealed class PolicyAdmission(
     {
         ImmutableArray<PodPolicies> closed =
         [
-            .. _podsBeforeSync.Where(p => state.Pods.GetValueOrDefault(p.Key) is not { IsClosed: true })
-                .Select(p => new PodPolicies(p.Value.Namespace, p.Value.Name, null, IsClosed: true, IsIngressIsolated: true, IsEgressIsolated: true, [])),
+            .. _podsBeforeSync.Where(p => state.Pods.GetValueOrDefault(p.Key) is not { AwaitsPolicies: true })
+                .Select(p => new PodPolicies(p.Value.Namespace, p.Value.Name, null, AwaitsPolicies: true,
+                    IsIngressIsolated: true, IsEgressIsolated: true, [])),
         ];
         return new PoliciesChanged(UnknownPoliciesReason(string.Join(", ", closed.Select(p => p.Key))), [], [], [], [], closed, []);
     }

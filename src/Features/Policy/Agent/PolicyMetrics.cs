@@ -17,7 +17,7 @@ internal sealed class PolicyMetrics(NodeReader reader, PolicyStatistics? statist
     public async Task CollectAsync(NodeMetrics metrics, AgentStatus status, CancellationToken cancellationToken)
     {
         var policies = status.State.Policies;
-        var closed = policies.Pods.Values.Count(p => p.IsClosed);
+        var closed = policies.Pods.Values.Count(p => p.AwaitsPolicies);
         ChangeSeconds(metrics).Publish();
         metrics.Set("fabric_policy_pods", "Pods of this node that policies select, or that are closed until it is known.", "state",
             [("selected", policies.Pods.Count - closed), ("closed", closed)]);

@@ -42,7 +42,7 @@ public sealed class PolicyEvaluator(PolicyState state)
     /// <summary>The outcome alone, with the rule that decides; null: none does.</summary>
     internal (PolicyOutcome Outcome, PolicyRule? Rule) Decide(PodPolicies pod, PolicyDirection direction, ConnectionTuple connection)
     {
-        if (pod.IsClosed)
+        if (pod.AwaitsPolicies)
             return (PolicyOutcome.Closed, null);
         var rules = RulesOf(pod, direction);
         if (FirstMatch(rules, PolicyTier.Admin, connection) is { Action: not PolicyAction.Pass } admin)

@@ -77,7 +77,7 @@ public sealed class ServiceEvaluator(PolicyEvaluator evaluator, ImmutableArray<I
         var isLoadBalancer = IsInSet(ServiceSets.LoadBalancers, service);
         if (!isLoadBalancer && !IsInSet(ServiceSets.NonPodServices, service) || EndpointsIn(evaluator.State, service).IsEmpty)
         {
-            return !pod.IsClosed && EffectiveCidrs(serviceCidrs, evaluator.State).Any(block => block.Contains(connection.Target))
+            return !pod.AwaitsPolicies && EffectiveCidrs(serviceCidrs, evaluator.State).Any(block => block.Contains(connection.Target))
                 ? new PolicyVerdict(pod, PolicyDirection.Egress, connection, PolicyOutcome.NotSelected, null, []) : null;
         }
         var (outcome, _, endpoint) = Decide(pod, service);

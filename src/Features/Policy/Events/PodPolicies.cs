@@ -6,13 +6,13 @@ namespace Fabric.Policy;
 
 /// <summary>The policies that apply to one pod of the node. A pod that no policy selects has no such record.</summary>
 /// <param name="Network">The virtual network whose interfaces this is about; null: the default network.</param>
-/// <param name="IsClosed">The pod's policies are not known yet, so it can only communicate with its own node.</param>
+/// <param name="AwaitsPolicies">The pod's policies are not known yet, so it can only communicate with its own node.</param>
 /// <param name="IsIngressIsolated">A NetworkPolicy selects it for ingress, so traffic that no rule allows is dropped.</param>
 public sealed record PodPolicies(
     [property: Redact(Sensitive.Namespace)] string Namespace,
     [property: Redact(Sensitive.Pod)] string Name,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] NetworkName? Network,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] bool IsClosed,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault), JsonPropertyName("isClosed")] bool AwaitsPolicies,
     bool IsIngressIsolated,
     bool IsEgressIsolated,
     ImmutableArray<AppliedRule> Rules)
@@ -41,8 +41,8 @@ public sealed record PodPolicies(
 
     // ImmutableArray compares by reference, but this record needs value equality.
     public bool Equals(PodPolicies? other) => other is not null
-        && (Key, IsClosed, IsIngressIsolated, IsEgressIsolated, LogsDrops, HasAuditedDomains)
-            == (other.Key, other.IsClosed, other.IsIngressIsolated, other.IsEgressIsolated, other.LogsDrops, other.HasAuditedDomains)
+        && (Key, AwaitsPolicies, IsIngressIsolated, IsEgressIsolated, LogsDrops, HasAuditedDomains)
+            == (other.Key, other.AwaitsPolicies, other.IsIngressIsolated, other.IsEgressIsolated, other.LogsDrops, other.HasAuditedDomains)
         && Rules.SequenceEqual(other.Rules)
         && (IngressPolicies ?? []).SequenceEqual(other.IngressPolicies ?? []) && (EgressPolicies ?? []).SequenceEqual(other.EgressPolicies ?? []);
 

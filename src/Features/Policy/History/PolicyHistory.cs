@@ -45,7 +45,7 @@ internal sealed class PolicyHistory : IFlowOwner, IDiffSource
     public IEnumerable<(string Label, int Count)> Counts(NodeState state) =>
     [
         ("policies' rules", state.Policies.Rules.Count), ("pods that policies select", state.Policies.Pods.Count),
-        ("closed pods", state.Policies.Pods.Values.Count(p => p.IsClosed)),
+        ("closed pods", state.Policies.Pods.Values.Count(p => p.AwaitsPolicies)),
     ];
 
     /// <param name="subject">A rule's number, a pod, or a set of peers.</param>
@@ -54,5 +54,6 @@ internal sealed class PolicyHistory : IFlowOwner, IDiffSource
             || change.Pods.Select(p => p.Key).Concat(change.RemovedPods).Contains(subject)
             || change.Sets.Select(s => s.Set).Concat(change.RemovedSets).Contains(subject);
 
-    private static string IsolationOf(PodPolicies pod, bool isIsolated) => pod.IsClosed ? "closed" : isIsolated ? "isolated" : "open";
+    /// <summary>The output calls a pod "closed" while it is blocked because its policies are not known yet.</summary>
+    private static string IsolationOf(PodPolicies pod, bool isIsolated) => pod.AwaitsPolicies ? "closed" : isIsolated ? "isolated" : "open";
 }

@@ -13,7 +13,7 @@ public static class PolicyResults
         var state = at.State.Policies;
         return new PoliciesResult(at.At, at.Node,
             [
-                .. state.Pods.Values.Select(p => new SelectedPodEntry(p.Namespace, p.Name, p.Network, p.IsClosed, p.IsIngressIsolated, p.IsEgressIsolated,
+                .. state.Pods.Values.Select(p => new SelectedPodEntry(p.Namespace, p.Name, p.Network, p.AwaitsPolicies, p.IsIngressIsolated, p.IsEgressIsolated,
                     [.. p.Rules.Select(r => new AppliedRuleEntry(r.Rule, r.Port))])
                 {
                     IngressPolicies = p.IngressPolicies ?? [],

@@ -18,7 +18,7 @@ internal sealed class PodRules(string ns, string name, NetworkName? network)
     public NetworkName? Network => network;
 
     /// <summary>Whether the pod's policies are not known yet, so that only its own node can reach it.</summary>
-    public bool IsClosed { get; private set; }
+    public bool AwaitsPolicies { get; private set; }
 
     public bool LogsDrops { get; init; }
 
@@ -30,10 +30,10 @@ internal sealed class PodRules(string ns, string name, NetworkName? network)
     public PodPolicies? Cached { get; set; }
 
     /// <summary>Whether the pod is neither closed nor isolated, and has no rules.</summary>
-    public bool IsEmpty => !IsClosed && _ingress.Count == 0 && _egress.Count == 0 && _rules.Count == 0;
+    public bool IsEmpty => !AwaitsPolicies && _ingress.Count == 0 && _egress.Count == 0 && _rules.Count == 0;
 
     public static PodRules Closed(string ns, string name, NetworkName? network, bool logsDrops) =>
-        new(ns, name, network) { IsClosed = true, LogsDrops = logsDrops };
+        new(ns, name, network) { AwaitsPolicies = true, LogsDrops = logsDrops };
 
     /// <param name="isAudited">Whether the policy is in audit mode, by its own annotation or by its namespace's.</param>
     public void Add(PolicyDefinition policy, PolicyNetwork policyNetwork, PodInfo pod, bool isAudited)
@@ -57,8 +57,8 @@ internal sealed class PodRules(string ns, string name, NetworkName? network)
     private PodPolicies Build(HashSet<PolicyRef> audited)
     {
         ImmutableArray<PolicyRef> ingress = [.. _ingress.Except(audited)], egress = [.. _egress.Except(audited)];
-        var (isIngressIsolated, isEgressIsolated) = (IsClosed || !ingress.IsEmpty, IsClosed || !egress.IsEmpty);
-        return new PodPolicies(ns, name, network, IsClosed, isIngressIsolated, isEgressIsolated,
+        var (isIngressIsolated, isEgressIsolated) = (AwaitsPolicies || !ingress.IsEmpty, AwaitsPolicies || !egress.IsEmpty);
+        return new PodPolicies(ns, name, network, AwaitsPolicies, isIngressIsolated, isEgressIsolated,
             [.. _rules.Where(r => IsEnforced(r.Rule.Content)).Select(r => new AppliedRule(r.Rule.Id, r.Port)).OrderBy(r => r.Rule).ThenBy(r => r.Port)])
         {
             IngressPolicies = ingress.IsEmpty ? null : ingress,

@@ -19,7 +19,7 @@ internal interface IAddressAssignments
     /// <summary>Whether this agent is cut off from the other agents, or is in a small minority. It can't be detected without an agent cluster.</summary>
     bool IsCutOff { get; }
 
-    /// <param name="command">Null: only reads.</param>
+    /// <param name="command">Null to read the state without changing it.</param>
     /// <returns>The newest state that the store has; null if it does not answer.</returns>
     Task<AddressAssignments.State?> AskAsync(AddressAssignments.Command? command, CancellationToken cancellationToken);
 

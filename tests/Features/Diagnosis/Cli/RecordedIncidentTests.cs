@@ -350,7 +350,7 @@ public sealed class RecordedIncidentTests : IAsyncLifetime
     {
         _clock.Pass(TimeSpan.FromMinutes(1));
         var (policy, isIngress) = (new PolicyRef("NetworkPolicy", "shop", EnumNames.Of(direction)), direction == PolicyDirection.Ingress);
-        var isolated = new PodPolicies("shop", pod, null, IsClosed: false, isIngress, !isIngress, [])
+        var isolated = new PodPolicies("shop", pod, null, AwaitsPolicies: false, isIngress, !isIngress, [])
         {
             IngressPolicies = isIngress ? [policy] : [], EgressPolicies = isIngress ? [] : [policy],
         };

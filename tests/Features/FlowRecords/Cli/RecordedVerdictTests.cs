@@ -75,6 +75,6 @@ public sealed class RecordedVerdictTests
         return new PoliciesChanged("NetworkPolicy shop/db changed",
             [SamplePolicies.Rule(1, SamplePolicies.Db, "ingress[0]", PolicyTier.NetworkPolicy, 0, PolicyAction.Accept, [SamplePolicies.Web], null)], [],
             [new PeerSetChanged(SamplePolicies.Web, [.. now.Except(before)], [.. before.Except(now)])], [],
-            [new PodPolicies("shop", "db", null, IsClosed: false, IsIngressIsolated: true, IsEgressIsolated: false, [new AppliedRule(1, null)])], []);
+            [new PodPolicies("shop", "db", null, AwaitsPolicies: false, IsIngressIsolated: true, IsEgressIsolated: false, [new AppliedRule(1, null)])], []);
     }
 }

@@ -56,7 +56,7 @@ public sealed class FlowNameTests
     [Fact]
     public void A_ClusterIP_is_no_external_target_and_no_policy_is_said_to_deny_it()
     {
-        var isolated = new PodPolicies("shop", "web-1", null, IsClosed: false, IsIngressIsolated: false, IsEgressIsolated: true, []);
+        var isolated = new PodPolicies("shop", "web-1", null, AwaitsPolicies: false, IsIngressIsolated: false, IsEgressIsolated: true, []);
         var bridge = PolicyStates.BridgeOf(PipelineExample.Network) with { ServiceCidrs = [Cidr.Parse("10.96.0.0/12")] };
         var state = PolicyStates.Of(bridge).With(PolicyState.Empty.Apply(1, new PoliciesChanged("", [], [], [], [], [isolated], [])));
         var now = new NodeSnapshot(state, ImmutableDictionary<(NetworkName?, IpAddress), TrafficEnd>.Empty.Add((null, Web.Address), Web), AuditedPolicies.None);

@@ -133,8 +133,8 @@ public sealed class PolicyHistoryTests : IAsyncLifetime
             await using var there = await NodeHistory.OpenAsync(path, s_none);
             var (was, now) = (_node.State.Policies, (await there.StateAtAsync((EventBound?)null, s_none)).State.Policies);
 
-            Assert.Equal(was.Pods.Values.Select(p => (p.IsClosed, p.IsIngressIsolated, p.Rules.Length)).Order(),
-                now.Pods.Values.Select(p => (p.IsClosed, p.IsIngressIsolated, p.Rules.Length)).Order());
+            Assert.Equal(was.Pods.Values.Select(p => (p.AwaitsPolicies, p.IsIngressIsolated, p.Rules.Length)).Order(),
+                now.Pods.Values.Select(p => (p.AwaitsPolicies, p.IsIngressIsolated, p.Rules.Length)).Order());
             Assert.All(now.Pods, p => Assert.Equal(p.Key, p.Value.Key));
             Assert.All(now.Rules.Values.SelectMany(r => r.Peers ?? []), name => Assert.True(now.Sets.ContainsKey(name), name));
             var bytes = await File.ReadAllBytesAsync(path);

@@ -24,7 +24,7 @@ public sealed class PolicyFollowerTests
         node.PutPolicy("db", Web);
         await node.UntilAsync(s => s.Pods.ContainsKey("default/db-0"));
         var pod = node.State.Pods["default/db-0"];
-        Assert.True(pod is { IsIngressIsolated: true, IsEgressIsolated: false, IsClosed: false });
+        Assert.True(pod is { IsIngressIsolated: true, IsEgressIsolated: false, AwaitsPolicies: false });
         var rule = node.State.Rules[Assert.Single(pod.Rules).Rule];
         Assert.Equal("10.244.2.3/32", Assert.Single(node.State.Sets[Assert.Single(rule.Peers!.Value)]).ToString());
         Assert.Equal("NetworkPolicy default/db changed", node.Changes[^1].Reason);
@@ -129,7 +129,7 @@ public sealed class PolicyFollowerTests
         node.PutPod("db-0", "app: db");
         // The watch has not brought it yet.
         Assert.Null(await node.AddAsync(node.PodRef("db-0"), "10.244.1.5"));
-        Assert.True(node.Changes[^1].Pods.Single() is { Name: "db-0", IsIngressIsolated: true, IsClosed: false });
+        Assert.True(node.Changes[^1].Pods.Single() is { Name: "db-0", IsIngressIsolated: true, AwaitsPolicies: false });
         Assert.Empty(node.Closed);
     });
 
@@ -165,11 +165,11 @@ public sealed class PolicyFollowerTests
         Assert.Null(await node.AddAsync(free, "10.244.1.7"));
         Assert.Null(await node.Follower.PrepareAsync(db, default));
         Assert.Equal(["default/db-1", "default/other"], node.Closed);
-        Assert.True(node.State.Pods["default/db-1"].IsClosed && node.State.Pods["default/other"].IsClosed);
-        Assert.False(node.State.Pods["default/db-0"].IsClosed);
+        Assert.True(node.State.Pods["default/db-1"].AwaitsPolicies && node.State.Pods["default/other"].AwaitsPolicies);
+        Assert.False(node.State.Pods["default/db-0"].AwaitsPolicies);
 
         node.Api.Api.Before = null;
-        await node.UntilAsync(s => s.Pods.Count == 2 && s.Pods.Values.All(p => !p.IsClosed && p.IsIngressIsolated));
+        await node.UntilAsync(s => s.Pods.Count == 2 && s.Pods.Values.All(p => !p.AwaitsPolicies && p.IsIngressIsolated));
     });
 
     [Fact]

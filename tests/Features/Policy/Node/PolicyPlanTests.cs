@@ -58,7 +58,7 @@ public sealed class PolicyPlanTests
     {
         var addresses = new PeerSetChanged(ServiceSets.ServiceCidrs,
             [.. told.Split(',', StringSplitOptions.RemoveEmptyEntries).Select(b => PolicyPeer.Parse(b))], []);
-        var isolated = new PodPolicies("default", "db", null, IsClosed: false, IsIngressIsolated: false, IsEgressIsolated: true, []);
+        var isolated = new PodPolicies("default", "db", null, AwaitsPolicies: false, IsIngressIsolated: false, IsEgressIsolated: true, []);
         var flows = PolicyStates.PolicyFlowsOf(RandomPolicies.Start.With(new PoliciesChanged("a ServiceCIDR", [], [], [addresses], [], [isolated], [])));
         var services = flows.Where(f => f is { Table: (byte)PipelineTable.EgressAdmin, Priority: 63_000 })
             .Select(f => $"{f}".Split("ct_nw_dst=")[1].Split(',')[0]);

@@ -180,7 +180,7 @@ public sealed class IncrementalTests
         var rules = state.Rules.Values.Select(r => $"{names[r.Id]}: {r.Direction} {r.Tier} {r.Order} {r.Action} "
             + $"{(r.Peers is { } peers ? string.Join(" | ", peers) : "all")} to {(r.Ports is { } ports ? string.Join(' ', ports) : "all")}");
         var sets = state.Sets.Select(set => $"{set.Key}: {string.Join(' ', set.Value)}");
-        var pods = state.Pods.Values.Select(pod => $"{pod.Key}: {pod.IsClosed} {pod.IsIngressIsolated} {pod.IsEgressIsolated} "
+        var pods = state.Pods.Values.Select(pod => $"{pod.Key}: {pod.AwaitsPolicies} {pod.IsIngressIsolated} {pod.IsEgressIsolated} "
             + string.Join(' ', pod.Rules.Select(r => $"{names[r.Rule]} {r.Port}").Order(StringComparer.Ordinal)));
         return string.Join('\n', rules.Order(StringComparer.Ordinal).Concat(sets).Concat(pods));
     }

@@ -86,8 +86,8 @@ public sealed class MultiNetworkPolicyTests
         _cluster.Policies.SetAttachmentNetwork("shop/lan", Lan);
         _cluster.Policies.ClosePod("shop", "new");
         _cluster.Policy(MultiPolicy("shop/p", "lan", OnlyWeb)).Settle();
-        Assert.True(_cluster.State.Pods["shop/new"].IsClosed);
-        Assert.True(_cluster.State.Pods["shop/new@lan"].IsClosed);
+        Assert.True(_cluster.State.Pods["shop/new"].AwaitsPolicies);
+        Assert.True(_cluster.State.Pods["shop/new@lan"].AwaitsPolicies);
         _cluster.Pod("shop/new", "app=x", "").Settle();
         Assert.Equal([$"{Db}@lan"], _cluster.State.Pods.Keys);
     }

@@ -136,7 +136,7 @@ internal sealed class TestCluster
         var key = network is null ? name : $"{name}@{network}";
         if (!State.Pods.TryGetValue(key, out var pod))
             return true;
-        if (pod.IsClosed)
+        if (pod.AwaitsPolicies)
             return false;
         var matching = pod.Rules.Select(applied => (Rule: State.Rules[applied.Rule], applied.Port))
             .Where(r => r.Rule.Direction == direction && Matches(r.Rule, r.Port, other, port)).OrderBy(r => r.Rule.Order).Select(r => r.Rule).ToList();

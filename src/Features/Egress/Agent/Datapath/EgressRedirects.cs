@@ -23,8 +23,8 @@ public static class EgressRedirects
 
     private const int FrameBytes = 60;
 
-    /// <summary>Tells a peer that this node holds an object's IP of one family; null if it has no tunnel to the peer.</summary>
-    /// <remarks>The source MAC ends with the object's number, and the destination MAC with the family's EtherType.</remarks>
+    /// <summary>Tells a peer that this node holds an EgressAddress's IP of one family; null if it has no tunnel to the peer.</summary>
+    /// <remarks>The source MAC ends with the EgressAddress's numeric ID, and the destination MAC with the family's EtherType.</remarks>
     public static PacketOut? CreatePacket(NetworkParameters network, Peer peer, EgressNumber number, bool v6)
     {
         ArgumentNullException.ThrowIfNull(network);

@@ -39,12 +39,12 @@ public static class PodRuleset
         void WriteChain(string name, bool isIsolated, PolicyDirection direction)
         {
             text.Append(CultureInfo.InvariantCulture, $"    chain {name} {Open}\n");
-            if (isIsolated && !policies.IsClosed)
+            if (isIsolated && !policies.AwaitsPolicies)
             {
                 foreach (var rule in rules.Where(r => r.Rule.Direction == direction))
                     rule.WriteAccepts(text);
             }
-            text.Append(isIsolated || policies.IsClosed ? "        drop\n    }\n" : "        accept\n    }\n");
+            text.Append(isIsolated || policies.AwaitsPolicies ? "        drop\n    }\n" : "        accept\n    }\n");
         }
 
         // The pod needs neighbour discovery and ICMP errors for its own connections regardless of policies.

@@ -85,7 +85,7 @@ internal static class PolicyFlows
         var owner = PolicyOwner.Of(new Cidr(address, address.Width));
         foreach (var (_, flow) in DefaultDropFlows(pod, network, address))
             yield return new PolicyFlowPart(owner, flow, 0, DropActions(pod.LogsDrops));
-        if (pod.IsClosed)
+        if (pod.AwaitsPolicies)
         {
             if (pod.Network is null)
                 yield return ToNodeClause(owner, from, isClosed: true, clause: 1);
@@ -108,7 +108,7 @@ internal static class PolicyFlows
     }
 
     /// <summary>The directions in which policies may drop a pod's connections, because the pod is isolated or a rule denies them.</summary>
-    internal static PolicyDirection[] FilteredDirections(PodPolicies pod, Func<uint, PolicyRule?> ruleOf) => pod.IsClosed ? [] :
+    internal static PolicyDirection[] FilteredDirections(PodPolicies pod, Func<uint, PolicyRule?> ruleOf) => pod.AwaitsPolicies ? [] :
     [
         .. new[] { (PolicyDirection.Ingress, pod.IsIngressIsolated), (PolicyDirection.Egress, pod.IsEgressIsolated) }
             .Where(d => d.Item2 || pod.Rules.Any(r => ruleOf(r.Rule) is { Action: PolicyAction.Deny } rule && rule.Direction == d.Item1)).Select(d => d.Item1),
@@ -117,11 +117,11 @@ internal static class PolicyFlows
     /// <summary>The flows that drop a pod address's packets that no rule decides, because it is isolated or closed (policies not known yet).</summary>
     internal static IEnumerable<(PolicyDirection Direction, FlowKey Flow)> DefaultDropFlows(PodPolicies pod, Vni network, IpAddress address)
     {
-        var (tier, priority) = pod.IsClosed
+        var (tier, priority) = pod.AwaitsPolicies
             ? (PolicyTier.Admin, PolicyPriority.Rules.PoliciesPending) : (PolicyTier.Baseline, PolicyPriority.Rules.Isolated);
-        if (pod.IsClosed || pod.IsEgressIsolated)
+        if (pod.AwaitsPolicies || pod.IsEgressIsolated)
             yield return DropFlow(PolicyDirection.Egress);
-        if (pod.IsClosed || pod.IsIngressIsolated)
+        if (pod.AwaitsPolicies || pod.IsIngressIsolated)
             yield return DropFlow(PolicyDirection.Ingress);
 
         (PolicyDirection, FlowKey) DropFlow(PolicyDirection direction) =>

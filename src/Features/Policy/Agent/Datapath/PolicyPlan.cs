@@ -212,8 +212,8 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
     private void PlanNode(PolicyState policies)
     {
         var needed = (Any: !policies.Pods.IsEmpty,
-            Isolated: _pods.Values.Any(p => p.Policies is { Network: null, IsClosed: false, IsEgressIsolated: true }),
-            Closed: _pods.Values.Any(p => p.Policies is { Network: null, IsClosed: true }));
+            Isolated: _pods.Values.Any(p => p.Policies is { Network: null, AwaitsPolicies: false, IsEgressIsolated: true }),
+            Closed: _pods.Values.Any(p => p.Policies is { Network: null, AwaitsPolicies: true }));
         Toggle(_nodeParts, _planned.Any, needed.Any);
         Toggle(_isolatedToNodeParts, _planned.Isolated, needed.Isolated);
         Toggle(_closedToNodeParts, _planned.Closed, needed.Closed);

@@ -26,7 +26,7 @@ internal sealed record ServiceVerdict(int Number, PolicyOutcome Outcome, uint Ru
             return [];
         var evaluator = new ServiceEvaluator(new PolicyEvaluator(state), nodeAddresses);
         var egress = state.Rules.Values.Where(r => r.Direction == PolicyDirection.Egress).Select(r => r.Id).ToHashSet();
-        var podGroups = state.Pods.Values.Where(p => p is { Network: null, IsClosed: false })
+        var podGroups = state.Pods.Values.Where(p => p is { Network: null, AwaitsPolicies: false })
             .GroupBy(p => $"{p.IsEgressIsolated} {string.Join(' ', p.Rules.Where(r => egress.Contains(r.Rule)).Select(r => $"{r.Rule}/{r.Port}"))}").ToArray();
         var verdicts = ImmutableArray.CreateBuilder<ServiceVerdict>();
         foreach (var serviceGroup in services.Select(s => (Service: s, Decisions: podGroups.Select(pods => evaluator.Decide(pods.First(), s)).ToArray()))

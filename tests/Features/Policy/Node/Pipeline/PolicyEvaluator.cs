@@ -20,7 +20,7 @@ internal sealed class PolicyEvaluator(NodeState state)
         if (PoliciesOn(own, connection.Network) is not { } pod)
             return true;
         var withNode = connection.Network is null && (direction == PolicyDirection.Egress ? OwnAddresses() : Identities()).Contains(other);
-        if (pod.IsClosed || (withNode && direction == PolicyDirection.Ingress))
+        if (pod.AwaitsPolicies || (withNode && direction == PolicyDirection.Ingress))
             return withNode;
         // What may go to one of several endpoints must be allowed to each, unless the host sends it back to the bridge.
         if (direction == PolicyDirection.Egress && connection.Network is null && EndpointsOf(connection) is { Count: > 0 } endpoints)

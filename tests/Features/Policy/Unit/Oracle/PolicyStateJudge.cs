@@ -14,7 +14,7 @@ internal static class PolicyStateJudge
     {
         if (!state.Pods.TryGetValue(pod, out var policies) || isOwnNode && direction == PolicyDirection.Ingress)
             return true;
-        if (policies.IsClosed)
+        if (policies.AwaitsPolicies)
             return false;
         var number = protocol switch { "TCP" => PortRange.Tcp, "UDP" => PortRange.Udp, "SCTP" => PortRange.Sctp, _ => (byte)1 };
         var matching = policies.Rules.Select(applied => (Applied: applied, Rule: state.Rules[applied.Rule]))
