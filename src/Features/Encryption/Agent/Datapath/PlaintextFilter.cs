@@ -13,7 +13,7 @@ namespace Fabric.Encryption.Agent;
 /// </remarks>
 internal sealed partial class PlaintextFilter(WireGuardSettings settings)
 {
-    private const string WireGuardDevicePattern = $"\"{WireGuardLayout.DevicePrefix}*\"", Misrouted = "misrouted";
+    private const string DevicePattern = $"\"{WireGuardLayout.DevicePrefix}*\"", Misrouted = "misrouted";
 
     private static readonly string[] s_strictModeChains = ["icmp-errors", "prerouting", "input", "output", "postrouting"];
 
@@ -49,9 +49,9 @@ internal sealed partial class PlaintextFilter(WireGuardSettings settings)
         counter sent {}
         set {{SetOf(isV6: false)}} { typeof ip daddr; }
         set {{SetOf(isV6: true)}} { typeof ip6 daddr; }
-        chain decrypted { type filter hook input priority 1001; iifname {{WireGuardDevicePattern}} {{settings.TunnelMatch}} meta mark set 0x{{DecryptedMark.Value:x}}; }
+        chain decrypted { type filter hook input priority 1001; iifname {{DevicePattern}} {{settings.TunnelMatch}} meta mark set 0x{{DecryptedMark.Value:x}}; }
         {{RenderChain(Misrouted, "postrouting", "1000", settings.Vteps.Select(vtep =>
-            $"{settings.TunnelMatch} oifname != {WireGuardDevicePattern} {(vtep.IsV6 ? "ip6" : "ip")} daddr @{SetOf(vtep.IsV6)} counter name sent"))}}
+            $"{settings.TunnelMatch} oifname != {DevicePattern} {(vtep.IsV6 ? "ip6" : "ip")} daddr @{SetOf(vtep.IsV6)} counter name sent"))}}
         {{RenderChain("icmp-errors", "output", "filter", settings.Vteps.Select(MatchErrorsAboutTunnelPackets))}}
         {{(setup.IsStrict ? RenderStrictMode(setup.ClusterCidrs) : "")}}
         """;
@@ -85,8 +85,8 @@ internal sealed partial class PlaintextFilter(WireGuardSettings settings)
             [.. clusterCidrs.GroupBy(cidr => cidr.IsV6).Select(family => (family.Key ? "ip6" : "ip", $"{{ {string.Join(", ", family)} }}"))];
         return string.Join('\n',
             CountingChain("prerouting", "raw", "received", families.Select(f => $"iifname != {local} {f.Ip} saddr {f.Pods} {f.Ip} daddr {f.Pods}")),
-            CountingChain("input", "raw", "received", [$"{tunnel} iifname != {WireGuardDevicePattern}"]),
-            CountingChain("output", "filter", "sent", [$"{tunnel} oifname != {WireGuardDevicePattern}"]),
+            CountingChain("input", "raw", "received", [$"{tunnel} iifname != {DevicePattern}"]),
+            CountingChain("output", "filter", "sent", [$"{tunnel} oifname != {DevicePattern}"]),
             CountingChain("postrouting", "filter", "sent", families.Select(f => $"oifname != {local} {f.Ip} daddr {f.Pods}")));
 
         static string CountingChain(string hook, string priority, string counter, IEnumerable<string> matches) =>
