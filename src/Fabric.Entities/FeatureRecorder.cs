@@ -5,11 +5,11 @@ using Fabric.Messages;
 
 namespace Fabric.Entities;
 
-/// <summary>Appends to a feature's own journal. It decides nothing and has no state: the feature replays that journal itself.</summary>
+/// <summary>Appends to a feature's own journal. It accepts every event and has no state: the feature replays that journal itself.</summary>
 /// <param name="kind">The kind of the journal's only stream.</param>
 public sealed class FeatureRecorder(string kind) : IEntity<FeatureRecorder.State>
 {
-    /// <param name="Change">Null: the reply only confirms that all earlier commands have finished.</param>
+    /// <param name="Change">The event to append. If null, the reply only confirms that all earlier commands have finished.</param>
     public sealed record Record(IEvent? Change) : ICommand;
 
     public sealed record State;

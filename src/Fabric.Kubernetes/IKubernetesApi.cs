@@ -9,7 +9,7 @@ namespace Fabric.Kubernetes;
 /// watches excepted. No member repeats a change by itself: after a failure that is not <see cref="KubernetesException.HadNoEffect"/> the caller
 /// reads the present state.
 /// </para>
-/// <para>The contract is KubernetesApiContract in the tests; it runs against a real API server too.</para>
+/// <para>The tests in KubernetesApiContract specify the behavior; they run against a real API server too.</para>
 /// </remarks>
 public interface IKubernetesApi : IKubernetesReader
 {

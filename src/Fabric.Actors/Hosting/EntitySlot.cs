@@ -3,7 +3,7 @@ using Fabric.Messages;
 
 namespace Fabric.Actors;
 
-/// <summary>The part of an entity's state that outlives its actor. The host, the supervisor and the actor read and write it on the loop.</summary>
+/// <summary>The part of an entity's state that outlives its actor. The host, the supervisor and the actor read and write it on the event loop.</summary>
 internal sealed class EntitySlot(PersistenceId id, EntityKind kind, EntityHost host, RestartBudget restarts)
 {
     public PersistenceId Id { get; } = id;
@@ -72,7 +72,7 @@ internal sealed class EntitySlot(PersistenceId id, EntityKind kind, EntityHost h
     }
 }
 
-/// <summary>A period during which a record stream (a log of facts that no effect waits for) can't be written or read.</summary>
+/// <summary>A period during which a record stream can't be written or read. Such a stream only logs what happened, so its entity keeps running.</summary>
 internal sealed record RecordGap(DateTimeOffset From, string Reason);
 
 /// <summary>An entity's state in memory, after the event <paramref name="SequenceNr"/>.</summary>

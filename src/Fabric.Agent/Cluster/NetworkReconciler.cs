@@ -182,6 +182,7 @@ public sealed class NetworkReconciler(
         && port.Request?.Virtual is { } v && v.Network == network && v.Claimed.Contains(address);
 
     /// <returns>Null once the network is usable; otherwise the failure.</returns>
+    /// <remarks><c>extraIsV6</c> requests an additional block: true for IPv6, false for IPv4, null for none.</remarks>
     private async Task<AskResult?> AllocateAsync(
         NetworkName network, bool? extraIsV6, CorrelationId correlation, ObjectRef? pod, CancellationToken cancellationToken)
     {
@@ -279,7 +280,7 @@ public sealed class NetworkReconciler(
         _failure = failure;
     }
 
-    /// <summary>An ADD that is in progress on a network.</summary>
+    /// <summary>Keeps this node in a network while a CNI ADD is in progress.</summary>
     public sealed class NetworkHandle(Action release) : IDisposable
     {
         private Action? _release = release;

@@ -46,7 +46,7 @@ public class StreamFollower<TState>(
     /// <summary>The sequence number of the last event that was read.</summary>
     public long SequenceNr { get; private set; }
 
-    /// <summary>The clock reading of that event.</summary>
+    /// <summary>The hybrid logical clock (HLC) timestamp of that event.</summary>
     protected Hlc Hlc { get; private set; }
 
     public override async Task RunAsync(FollowContext context, CancellationToken cancellationToken)

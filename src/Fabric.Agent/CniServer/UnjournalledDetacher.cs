@@ -9,7 +9,7 @@ using Microsoft.Extensions.Logging;
 namespace Fabric.Agent.CniServer;
 
 /// <summary>
-/// Detaches while the journal can't be written. Flows, port and interface are removed at once, address and ofport stay allocated, and the detachment is
+/// Detaches pods while the journal can't be written. Flows, port and interface are removed at once; address and ofport stay allocated, and the detachment is
 /// journalled as soon as the disk is writable again.
 /// </summary>
 /// <remarks>Lives on the event loop. Pending detachments are lost when the agent stops; the runtime's next DEL or GC repeats them.</remarks>

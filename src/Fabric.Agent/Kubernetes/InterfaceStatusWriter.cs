@@ -79,7 +79,7 @@ public sealed class InterfaceStatusWriter(IKubernetesApi api, IKnownPods pods, F
     private static string ResultText(InterfaceAnnotations requested, PortState primary, IEnumerable<PortState> secondaries)
     {
         var list = new JsonArray([.. secondaries.Select(p => Entry(p, p.Request!.Attachment.IfName.Value, isSecondary: true))]);
-        // ONAP's plugin never created the pod's primary interface.
+        // ONAP's variant of ovn4nfv never created the pod's primary interface, so its annotation omits it.
         if (requested.Key == InterfaceAnnotations.NfnKey)
             list.Add((JsonNode)Entry(primary, "*", isSecondary: false));
         return list.ToJsonString();

@@ -16,7 +16,7 @@ namespace Fabric.Agent.Kubernetes;
 /// <param name="metrics">Counts the dropped events; null counts nothing.</param>
 public sealed class PodEvents(IKubernetesApi api, NodeName node, TimeProvider time, ILogger<PodEvents> log, NodeMetrics? metrics) : IPodCallObserver
 {
-    /// <summary>Events kept for the API server, written or not.</summary>
+    /// <summary>The limit of series in memory, written or not. A series is one Event that counts the repeats of one reason for one pod.</summary>
     public const int MaxSeries = 512;
 
     private const int MaxQueued = 512;
@@ -37,6 +37,8 @@ public sealed class PodEvents(IKubernetesApi api, NodeName node, TimeProvider ti
     private readonly PodEventWriter _writer = new(api, node, time);
     private readonly AsyncSignal _wake = new();
     private readonly Backoff _backoff = new(MaxBackoff);
+
+    // Whether successful CNI calls are queued too. They matter only while they may clear an earlier failure.
     private volatile bool _queuesSuccesses;
     private TimeSpan _notBefore;
     private string? _fault;
@@ -48,7 +50,7 @@ public sealed class PodEvents(IKubernetesApi api, NodeName node, TimeProvider ti
             _calls.Writer.TryWrite(call);
     }
 
-    /// <summary>Reports something about a pod. Called on the event loop; returns at once.</summary>
+    /// <summary>Queues an Event for a pod. Called on the event loop; returns at once.</summary>
     public void Report(PodRef pod, string reason, string message)
     {
         var key = (pod, reason);

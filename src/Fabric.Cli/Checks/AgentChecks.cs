@@ -10,7 +10,10 @@ using Fabric.Messages;
 
 namespace Fabric.Cli;
 
-/// <summary>Checks the agents' health. Each agent is also queried directly, because one that can't reach the API server leaves a stale NodeNetwork.</summary>
+/// <summary>
+/// Checks the health that each agent reports in its NodeNetwork object. Agents are also queried directly, because that object is stale if the agent can't reach
+/// the API server.
+/// </summary>
 internal sealed class AgentChecks(Kubectl kubectl, KubectlReader api)
 {
     private const string Name = "agents";

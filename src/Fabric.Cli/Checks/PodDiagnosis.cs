@@ -3,7 +3,10 @@ using Fabric.Messages;
 
 namespace Fabric.Cli;
 
-/// <summary>Compares what happened to each probe with its trace. If the flows deliver a packet that was lost, the fault is outside of Fabric.</summary>
+/// <summary>
+/// Compares the result of each probe between test pods with its trace (a simulation of the OpenFlow tables). If the flows deliver a packet that was lost, the
+/// fault is outside of Fabric.
+/// </summary>
 /// <param name="options">The agent's options.</param>
 internal sealed class PodDiagnosis(IReadOnlyDictionary<string, string> options, IReadOnlyList<(PodProbe Sent, ProbeResult Result)> probes)
 {

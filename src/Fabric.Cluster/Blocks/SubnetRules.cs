@@ -3,7 +3,7 @@ using Fabric.Messages;
 
 namespace Fabric.Cluster;
 
-/// <summary>Validates a subnet that is to be divided into blocks.</summary>
+/// <summary>Validates a subnet that is to be divided into per-node address blocks.</summary>
 public static class SubnetRules
 {
     /// <returns>What is wrong with it, or null.</returns>

@@ -7,7 +7,7 @@ namespace Fabric.Cluster;
 
 /// <summary>A cluster stream whose whole history is copied into each node's journal, and the format of its snapshots there.</summary>
 /// <param name="name">Stored in the snapshots' persistence id and manifest, so it must not change.</param>
-/// <param name="size">Counts a state's entries. A new snapshot pays off once more events than that have arrived.</param>
+/// <param name="size">Counts a state's entries. A new snapshot is worthwhile when the events since the last one outnumber them.</param>
 public sealed class FollowedStream<TState>(string name, IEntity<TState> entity, JsonTypeInfo<FollowedState<TState>> json, Func<TState, int> size)
     where TState : class
 {

@@ -49,6 +49,6 @@ internal sealed class LeaseWatcher(IClusterStore store, string prefix, TimeProvi
         }
     }
 
-    /// <summary>Waits for a change, or until <paramref name="timeout"/> has passed.</summary>
+    /// <summary>Waits for a change after the change count <c>seen</c>, or until <paramref name="timeout"/> has passed.</summary>
     public Task WaitAsync(long seen, TimeSpan? timeout, CancellationToken cancellationToken) => Changed.WaitAsync(seen, timeout, time, cancellationToken);
 }

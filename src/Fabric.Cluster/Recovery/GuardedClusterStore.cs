@@ -5,8 +5,10 @@ using Fabric.Messages;
 
 namespace Fabric.Cluster;
 
-/// <summary>Wraps the store for the cluster's entities, and keeps them from deciding on a stream that has lost events.</summary>
-/// <remarks>An entity's recovery ends with reading the head, so checking that call covers all its reads. Used on the event loop.</remarks>
+/// <summary>Wraps the store for the cluster's entities, and keeps them from handling commands based on a stream that has lost events.</summary>
+/// <remarks>
+/// An entity's recovery ends with reading the stream's head (its last sequence number), so checking that call covers all its reads. Used on the event loop.
+/// </remarks>
 public sealed class GuardedClusterStore(ClusterReplicas replicas) : IClusterStore
 {
     private readonly IClusterStore _store = replicas.Store;

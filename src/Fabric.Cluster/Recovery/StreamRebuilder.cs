@@ -10,7 +10,7 @@ internal sealed class StreamRebuilder<TState>(IReplicatedEntity<TState> entity, 
 {
     private const int MaxConflicts = 20;
 
-    /// <param name="replica">Null if the node has none of this cluster.</param>
+    /// <param name="replica">This node's copy of the stream's state; null if it has none from this cluster.</param>
     /// <param name="localState">The allocations that the node's pods use, according to its journal; null if the replica is up to date.</param>
     /// <param name="highest">The highest sequence number that the node has seen.</param>
     /// <returns>The sequence number of the merged snapshot; null if the stream has changed meanwhile.</returns>

@@ -27,7 +27,10 @@ public sealed class SingletonHost(IClusterStore store, ClusterSettings settings,
     TimeProvider time, ILogger log, IEnumerable<SingletonControllerFactory> controllers, Func<INodeObjects>? nodeObjects = null,
     SingletonPlacement? placement = null, ReachableAgents? reachability = null)
 {
-    /// <summary>How often a cluster client reads the lease. If thousands watched it, the store would send each renewal to all of them.</summary>
+    /// <summary>
+    /// How often a cluster client (an agent that is not an Akka cluster member) reads the lease. If thousands watched it, the store would send each renewal to
+    /// all of them.
+    /// </summary>
     private static readonly TimeSpan ClientPollInterval = TimeSpan.FromMinutes(10);
 
     private bool? _wasCandidate;

@@ -3,8 +3,8 @@ using Fabric.Messages;
 
 namespace Fabric.Cluster;
 
-/// <summary>Identifies an event. Its number alone does not, because a store that was rolled back assigns numbers again.</summary>
-/// <param name="Hlc">The event's clock reading, or a later one.</param>
+/// <summary>Identifies an event. Its sequence number alone does not, because a store that was rolled back assigns numbers again.</summary>
+/// <param name="Hlc">The event's hybrid logical clock timestamp, or a later one.</param>
 /// <param name="Commit">Null if the event is known only from a snapshot or a copy.</param>
 public sealed record StreamPosition(long SequenceNr, Hlc Hlc, string? Commit = null)
 {

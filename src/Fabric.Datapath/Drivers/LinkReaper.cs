@@ -6,7 +6,7 @@ namespace Fabric.Datapath.Drivers;
 
 /// <summary>Deletes veth pairs in batches, after the reply to DEL. One deletion takes about 20 ms of kernel time, and a hundred together 40 ms.</summary>
 /// <remarks>
-/// A link is first renamed and put into a group of its own, so its name is free at once. The next start deletes what a crash leaves in the group.
+/// A link is first renamed and put into a dedicated link group, so its name is free at once. The next start deletes what a crash leaves in the group.
 /// Thread-safe.
 /// </remarks>
 public sealed class LinkReaper

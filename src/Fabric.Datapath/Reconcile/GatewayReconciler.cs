@@ -7,7 +7,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.Datapath.Reconcile;
 
-/// <summary>Reconciles the gateway device, its routes and the nft rules with the newest state.</summary>
+/// <summary>Reconciles the gateway device (the host's port on the bridge), its routes and the nft rules with the newest state.</summary>
 /// <remarks>
 /// Lives on the event loop. Also runs every minute, to restore deleted routes. State changes that do not affect the gateway, such as a new pod
 /// without host ports, cause no work.
@@ -152,7 +152,7 @@ public sealed class GatewayReconciler(IKernel kernel, NodeProjection projection,
         ForeignRoutesWarning = warning;
     }
 
-    /// <summary>The host ports of all pods that forward or are about to.</summary>
+    /// <summary>The host ports of all pods that are attached or being attached.</summary>
     private ImmutableArray<PodHostPort> HostPorts()
     {
         var ports = projection.State.Ports;

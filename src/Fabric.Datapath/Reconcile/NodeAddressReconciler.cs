@@ -8,7 +8,9 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.Datapath.Reconcile;
 
-/// <summary>Keeps the journal's list of the node's own addresses equal to the kernel's, because isolated pods reach the node at each of them.</summary>
+/// <summary>
+/// Keeps the journal's list of the node's own addresses equal to the kernel's, because NetworkPolicies must not block pods' traffic to any of them.
+/// </summary>
 /// <remarks>Lives on the event loop.</remarks>
 /// <param name="readAddresses">As <see cref="Drivers.LocalAddresses.Read"/>; called on any thread.</param>
 public sealed class NodeAddressReconciler(Func<ImmutableArray<IpAddress>> readAddresses, NodeProjection projection, IEntityHost host, TimeProvider time,

@@ -18,7 +18,7 @@ public sealed class ProgrammedFlows
 
     public bool HasAny(PersistenceId owner) => _programmed.TryGetValue(owner, out var flows) && flows.Length > 0;
 
-    /// <summary>The difference between the programmed flows and a plan. An unchanged plan or owner is detected by reference.</summary>
+    /// <summary>The difference between the programmed flows and a plan (the desired flows). An unchanged plan or owner is detected by reference.</summary>
     public FlowChange Diff(Plan plan)
     {
         if (ReferenceEquals(plan, _programmed))

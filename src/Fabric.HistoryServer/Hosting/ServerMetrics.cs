@@ -2,7 +2,7 @@ using Prometheus;
 
 namespace Fabric.HistoryServer;
 
-/// <summary>The server's Prometheus metrics. A team is a namespace-scoped user.</summary>
+/// <summary>The history server's Prometheus metrics. A team is a namespace-scoped user.</summary>
 internal sealed class ServerMetrics
 {
     private readonly CollectorRegistry _registry = Metrics.NewCustomRegistry();

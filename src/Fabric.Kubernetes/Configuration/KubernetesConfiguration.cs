@@ -20,7 +20,7 @@ internal sealed record KubernetesConfiguration(KubernetesClientConfiguration Cli
     /// <summary>The client certificate with its chain, which KubernetesClient would omit.</summary>
     public SslStreamCertificateContext? Certificate { get; init; }
 
-    /// <summary>When a plugin's credentials expire.</summary>
+    /// <summary>When the credentials from a kubeconfig's exec plugin expire.</summary>
     public DateTimeOffset? ExpiresAt { get; init; }
 
     public string? ProxyUrl { get; init; }

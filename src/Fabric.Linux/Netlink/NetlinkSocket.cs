@@ -99,7 +99,7 @@ public sealed class NetlinkSocket : IDisposable
     }
 
     /// <summary>Lists objects. Repeats the dump when the kernel says the list changed underneath it.</summary>
-    /// <param name="operation">For the error.</param>
+    /// <param name="operation">Names the operation in error messages.</param>
     /// <param name="type">The request's message type.</param>
     /// <param name="write">Writes the request's header and attributes.</param>
     /// <param name="parse">Turns one message's body into an item, or null to skip it.</param>

@@ -10,7 +10,7 @@ internal sealed class NodeServiceRules : INodeRules
 {
     private const char Open = '{', Close = '}';
 
-    /// <summary>The name prefix of the maps and the chain for <see cref="NodeServices.OwnMappings"/>.</summary>
+    /// <summary>The name prefix of the maps and the chain for <see cref="NodeServices.OwnMappings"/>, which apply only to the host's own connections.</summary>
     private const string HostPrefix = "own_";
 
     private static readonly (AddressFamily Family, string Keyword, char Suffix, string ExcludedAddresses)[] s_families =

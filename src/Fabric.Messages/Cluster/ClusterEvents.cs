@@ -25,7 +25,7 @@ public static class ClusterEvents
         .Add("member-drained/1", ClusterEventJson.Default.MemberDrained)
         .Add("member-removed/1", ClusterEventJson.Default.MemberRemoved)
         .Add("singleton-moved/1", ClusterEventJson.Default.SingletonMoved)
-        // The manifest's version is the finalized format level, so a release without that level stops at this event and reports it.
+        // The manifest's version is the finalized format level (storage format version), so a release without that level stops at this event and reports it.
         .Add("upgrade-finalized/2", ClusterEventJson.Default.UpgradeFinalized, level: 2)
         .Add("upgrade-finalized/3", ClusterEventJson.Default.UpgradeFinalized, level: 3)
         .Add("upgrade-finalized/4", ClusterEventJson.Default.UpgradeFinalized, level: 4)

@@ -5,7 +5,7 @@ namespace Fabric.Messages.Cni;
 /// The binary sends one Request; the agent answers with any number of Exec frames, each answered by one ExecResult, and
 /// at last one Result. Every frame is a 12-byte header and a payload; numbers are little-endian, since both ends always
 /// run on one host. The header's layout never changes between versions: it is how two versions tell each other
-/// apart.
+/// apart. An Exec frame asks the binary to run a delegated plugin, such as an IPAM plugin.
 /// </remarks>
 public static class CniProtocol
 {

@@ -2,7 +2,7 @@ using System.Text.Json.Serialization;
 
 namespace Fabric.Messages;
 
-/// <summary>The stream <c>pool/NETWORK-FAMILY</c>: the node's blocks, and the attachments that have their addresses.</summary>
+/// <summary>The stream <c>pool/NETWORK-FAMILY</c>: the node's address blocks (CIDRs), and their addresses' allocation to pod interfaces.</summary>
 public abstract record PoolEvent : IEvent
 {
     private PoolEvent()
@@ -39,7 +39,7 @@ public abstract record PoolEvent : IEvent
         public override string Describe() => $"{Cidr} removed from the pool: {Reason}";
     }
 
-    /// <param name="WasQuarantined">Whether the address was still quarantined.</param>
+    /// <param name="WasQuarantined">Whether the address was reused before its quarantine (the delay after a release) had ended.</param>
     public sealed record AddressAllocated(AttachmentId Attachment, IpAddress Address, [property: JsonPropertyName("endedRest")] bool WasQuarantined)
         : PoolEvent
     {

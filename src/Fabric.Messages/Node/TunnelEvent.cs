@@ -19,7 +19,7 @@ public abstract record TunnelEvent : IEvent
 
     /// <summary>Traffic to the peer's pods is now sent to its VTEP. The event replaces the tunnel's previous settings.</summary>
     /// <param name="Network">The virtual network; null for the default one.</param>
-    /// <param name="Key">The tunnel key for a peer outside the mesh, such as 0 for a k-vswitch node; null for the network's VNI.</param>
+    /// <param name="Key">The tunnel key for a peer that runs another CNI plugin, such as 0 for a k-vswitch node; null for the network's VNI.</param>
     /// <param name="RoutedVni">
     /// The virtual network's VNI, if it is routed. Pods of all routed networks then reach the peer's pods, even if this node has not joined the
     /// network.
@@ -35,7 +35,7 @@ public abstract record TunnelEvent : IEvent
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] ImmutableArray<MacAddress>? VtepMacs = null)
         : TunnelEvent, IInterningEvent
     {
-        /// <summary>Interned with this event, so that a flow's cookie can be resolved to its stream.</summary>
+        /// <summary>The tunnel's id as text, stored with this event so that a flow's cookie can be traced back to the tunnel.</summary>
         [JsonIgnore]
         public ImmutableArray<(long Id, string Text)> Texts
         {

@@ -10,7 +10,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.Node.Agent;
 
-/// <summary>Rebuilds a lost journal from the state in Open vSwitch and the kernel.</summary>
+/// <summary>Rebuilds a lost journal from the kernel's links, and from the record that the agent stores with each port in Open vSwitch.</summary>
 /// <remarks>
 /// Running pods keep running. Their addresses, port numbers and ports are imported into the new journal before the reconciler's first pass, which would
 /// otherwise remove them as unknown. Lives on the event loop.

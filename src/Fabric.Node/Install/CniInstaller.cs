@@ -40,7 +40,7 @@ public sealed class CniInstaller(
     /// <summary>Why pods don't get Fabric's network: something can't be written, or the runtime uses another configuration. Null if they do.</summary>
     public string? Fault => _fault ?? _precedenceFault;
 
-    /// <summary>The files that are installed, by their paths on the host; null while one is missing. Any thread.</summary>
+    /// <summary>The files that are installed, by their paths on the host; null while one is missing. Readable from any thread.</summary>
     public string? InstalledPaths { get; private set; }
 
     public bool StartsBeforeRecovery => true;

@@ -17,7 +17,9 @@ public sealed record AgentClusterOptions(string Node, IPEndPoint EndPoint)
     /// <summary>The number of control members. Their majority decides which side survives a partition, and one of them runs the singletons.</summary>
     public int ControlSlots { get; init; } = 7;
 
-    /// <summary>The duration of a member slot's lease. The agent renews it after a third of this time.</summary>
+    /// <summary>
+    /// The duration of a member slot: the numbered lease that each member holds in the cluster store. The agent renews it after a third of this time.
+    /// </summary>
     public TimeSpan LeaseDuration { get; init; } = TimeSpan.FromSeconds(15);
 
     /// <summary>

@@ -3,6 +3,7 @@ using Fabric.Cluster;
 namespace Fabric.Remoting;
 
 /// <summary>Supervises one actor system of a member: renews its slot (membership lease), publishes its status, and decides when it must be replaced.</summary>
+/// <remarks>The epoch is an Akka cluster's generation number, and 0 until this agent is up in one.</remarks>
 internal sealed class MemberIncarnation(ClusterContext context, ClusterSystem system, MemberSlotLease slot, LeaseWatcher watcher, ClusterJoiner joiner)
 {
     /// <summary>Akka publishes MemberUp a moment before its own state shows it, so a joining member polls that state.</summary>

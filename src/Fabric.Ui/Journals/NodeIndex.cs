@@ -108,7 +108,7 @@ internal sealed class NodeIndex(NodeJournal journal, NodeTopology? topology)
         }
     }
 
-    /// <summary>Computes the position of <see cref="NodeHistory.FindMomentAsync"/> for a whole second from the index, without reading the journal.</summary>
+    /// <summary>The journal position that <see cref="NodeHistory.FindMomentAsync"/> would find for a whole second, computed from the index alone.</summary>
     private long OrderingAt(long second)
     {
         var seconds = Seconds;

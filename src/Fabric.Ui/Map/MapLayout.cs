@@ -3,7 +3,7 @@ using Fabric.Ui.State;
 
 namespace Fabric.Ui.Map;
 
-/// <summary>The positions of the map's boxes and pods, in SVG units.</summary>
+/// <summary>The positions of the map's boxes and pods, in SVG units. Each box shows a group: the pods of one node or namespace.</summary>
 /// <remarks>
 /// In a small cluster all groups are expanded, with space for lines between them. In a large one they are collapsed, and only the selected group is expanded
 /// above the others.

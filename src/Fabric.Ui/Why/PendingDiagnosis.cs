@@ -30,6 +30,7 @@ internal sealed class PendingDiagnosis(JournalSource journals, ReachQuery? query
 
     public bool IsFor(ReachQuery? otherQuery, DateTimeOffset? moment) => (otherQuery, moment) == (query, at);
 
+    /// <summary>Whether this run can be reused. Only a completed diagnosis of the newest moment expires.</summary>
     public bool IsCurrent(ReachQuery? otherQuery, DateTimeOffset? moment) => IsFor(otherQuery, moment)
         && (at is not null || !Completion.IsCompleted || Stopwatch.GetElapsedTime(_startedAt) < MaxAge / 2 + PauseFactor * _duration);
 

@@ -2,10 +2,10 @@ using Fabric.Messages;
 
 namespace Fabric.Bgp;
 
-/// <summary>Advertises pod CIDRs and virtual IPs to routers (docs/guides/bgp.md). <c>BgpAgentFeature</c> declares the agent's part.</summary>
+/// <summary>Advertises pod CIDRs and virtual IPs to routers (docs/guides/bgp.md). <c>BgpAgentFeature</c> declares what runs in the agent.</summary>
 public static class BgpFeature
 {
-    /// <summary>The feature's condition type in the NodeNetwork.</summary>
+    /// <summary>The feature's condition type in each node's NodeNetwork object.</summary>
     public const string Condition = "BGPEstablished";
 
     /// <summary>The feature's admin route. The parameter <c>at</c> selects a past time, like <c>--at</c>.</summary>

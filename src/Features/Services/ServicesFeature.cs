@@ -3,7 +3,7 @@ using Fabric.Messages;
 
 namespace Fabric.Services;
 
-/// <summary>Replaces kube-proxy (docs/guides/services.md). <c>ServicesAgentFeature</c> declares the agent's part.</summary>
+/// <summary>Replaces kube-proxy (docs/guides/services.md). <c>ServicesAgentFeature</c> declares what runs in the agent.</summary>
 public static class ServicesFeature
 {
     public const FlowKind FlowKind = (FlowKind)4;

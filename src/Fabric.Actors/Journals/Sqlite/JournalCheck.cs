@@ -125,7 +125,7 @@ public sealed partial class JournalCheck
             if (_reader.Rows.IsHeadIntact(row, sum))
                 _streams[pid] = new StreamProgress(sum, row.Int64(0), _reader.Rows.SnapshotNr(pid));
             else if (_reader.Rows.StreamOf(pid) is { } stream)
-                _ = _reader.Rows.ReadHead(stream); // It throws and says what is wrong.
+                _ = _reader.Rows.ReadHead(stream); // Throws, and says what is wrong with the head (the row with the stream's last sequence number).
             else
                 Report("head", pid, $"it names stream number {pid}, which is not known");
         }

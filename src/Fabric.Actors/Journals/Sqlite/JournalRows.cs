@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.Actors;
 
-/// <summary>Reads rows into envelopes, heads and snapshots, and checks each against its checksum.</summary>
+/// <summary>Reads events, snapshots and heads (each stream's last sequence number and commit) from their rows, and checks each against its checksum.</summary>
 /// <remarks>Belongs to its connection and to one thread at a time.</remarks>
 internal sealed class JournalRows
 {
@@ -180,7 +180,7 @@ internal sealed class JournalRows
     public JournalException Damaged(string reason, Exception? inner = null) =>
         new($"read {_connection.Path}", reason, isTransient: false, inner) { IsDamage = true, File = _connection.Path };
 
-    /// <summary>Must be called after a rollback: names that were new in the transaction no longer have a number.</summary>
+    /// <summary>Must be called after a rollback: names that were new in the transaction no longer have a row id.</summary>
     public void ClearCaches()
     {
         Manifests.ClearCache();
@@ -223,7 +223,7 @@ internal sealed class JournalRows
     private static ObjectRef ObjectOf(ReadOnlySpan<byte> json) =>
         JsonSerializer.Deserialize(json, JournalJson.Default.StringArray) is [var kind, var ns, var name, var uid, var version]
             ? new ObjectRef(kind, ns, name, uid, version)
-            : throw new JsonException("an object reference has five parts");
+            : throw new JsonException("an object reference does not have five parts (kind, namespace, name, uid, resourceVersion)");
 }
 
 /// <summary>What compaction needs to know of an event.</summary>

@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Fabric.Actors;
 
-/// <summary>The tables in which an SQLite file keeps streams, a node's journal as well as a cluster's store (docs/journal-format.md).</summary>
+/// <summary>The SQLite tables for event streams, shared by node journals and the cluster store (docs/journal-format.md).</summary>
 internal static class StreamTables
 {
     private static readonly string[] Tables =

@@ -7,9 +7,12 @@ using Fabric.Messages;
 
 namespace Fabric.Cluster;
 
-/// <summary>How one cluster's objects are named and labelled (docs/journal-format.md, Kubernetes).</summary>
+/// <summary>
+/// Names and labels the Kubernetes objects that store an event stream: its Journal, and its parts, which hold event segments and snapshots
+/// (docs/journal-format.md, Kubernetes).
+/// </summary>
 /// <remarks>
-/// A name has a readable part, and 80 bits of a hash over the cluster and the real name. The object holds the real name too, because names in
+/// A name has a readable prefix, and 80 bits of a hash over the cluster and the real name. The object holds the real name too, because names in
 /// Kubernetes have no upper case and no slash (RFC 1123, section 2.1), and labels at most 63 characters.
 /// </remarks>
 internal sealed class JournalNames(string ns, string cluster)

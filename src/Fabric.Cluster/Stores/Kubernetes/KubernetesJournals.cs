@@ -7,9 +7,9 @@ namespace Fabric.Cluster;
 
 /// <summary>Reads each stream's Journal object, updates it by compare-and-set, and garbage-collects its parts (segments and snapshots).</summary>
 /// <remarks>
-/// A part is written for one version of its journal. While the journal has that version, the PUT that refers to the part may still come. Once the
-/// journal has another version, that PUT never takes effect, so a part that the journal does not refer to by then is garbage. This tells garbage from
-/// new parts without any clock, and a late deletion removes nothing that has come into use meanwhile.
+/// A part is a separate object, written for one resourceVersion of its Journal. While that is current, the PUT that refers to it may still come. Once the
+/// journal has another version, that PUT never takes effect, so a part that the journal does not refer to by then is garbage. Orphans are thus
+/// distinguished from newly written ones without timeouts, and a late deletion removes nothing that has come into use meanwhile.
 /// </remarks>
 internal sealed class KubernetesJournals(IKubernetesApi api, JournalNames names, JournalFeed feed, JournalPartStore parts, StoreLoop loop)
 {
@@ -21,7 +21,7 @@ internal sealed class KubernetesJournals(IKubernetesApi api, JournalNames names,
     private readonly Dictionary<PersistenceId, string> _failedVersions = [];
     private bool _isCrdServed;
 
-    /// <summary>The journal as last seen, if its last event had this number. Otherwise the journal is read again.</summary>
+    /// <summary>The journal as last seen, if its last event had the sequence number <c>last</c>. Otherwise the journal is read again.</summary>
     public async Task<CachedJournal> GetCachedOrReadAsync(PersistenceId stream, long last, CancellationToken cancellationToken) =>
         _heads.TryGetValue(stream, out var cached) && cached.Head.Last == last ? cached : await ReadAsync(stream, cancellationToken);
 
@@ -56,7 +56,7 @@ internal sealed class KubernetesJournals(IKubernetesApi api, JournalNames names,
                 isTransient: false) { IsIncomplete = true };
     }
 
-    /// <summary>Replaces the cached head, if it is still the stored one.</summary>
+    /// <summary>Replaces the head (the Journal object's spec), unless the object has changed since it was cached.</summary>
     /// <returns>Whether the write succeeded, and the current head.</returns>
     /// <exception cref="KubernetesException">The write failed although the cached head is still stored, or its outcome is unknown.</exception>
     public async Task<(bool Succeeded, CachedJournal Current)> UpdateAsync(
@@ -194,7 +194,7 @@ internal sealed class KubernetesJournals(IKubernetesApi api, JournalNames names,
         return isClean;
     }
 
-    // Tells a missing object from a missing kind: listing succeeds without any object, and fails without the kind.
+    // Distinguishes a missing object from a missing CRD: a list request fails only for the latter.
     private async Task CheckKindAsync(CancellationToken cancellationToken)
     {
         if (_isCrdServed)

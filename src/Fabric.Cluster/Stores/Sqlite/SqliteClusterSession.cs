@@ -54,7 +54,7 @@ internal sealed class SqliteClusterSession : IDisposable
         if (version == _lastDataVersion)
             return false;
         _lastDataVersion = version;
-        // The write may have restored a backup, in which the names have other ids.
+        // The write may have restored a backup, in which the cached stream, manifest and writer names have other row ids.
         Rows.ClearCaches();
         return true;
     }

@@ -3,7 +3,9 @@ using Fabric.Messages;
 
 namespace Fabric.Archive;
 
-/// <summary>The values of a segment's records that come from journals. This is a storage format (docs/reference/archive-format.md).</summary>
+/// <summary>
+/// Encodes a journal's events, snapshots and interned texts as records of an archive segment. This is a storage format (docs/reference/archive-format.md).
+/// </summary>
 internal static class JournalRecords
 {
     public const string NodeJournal = "journal.db", Event = "event", State = "state", Text = "text";

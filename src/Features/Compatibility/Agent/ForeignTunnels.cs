@@ -9,12 +9,12 @@ using Microsoft.Extensions.Logging;
 namespace Fabric.Compatibility.Agent;
 
 /// <summary>A node of another network plugin, as described by an API object.</summary>
-/// <param name="Tunnel">Has a tunnel key, and the plugin's name as its uid. Null if the node needs no tunnel or can't have one.</param>
+/// <param name="Tunnel">The desired tunnel: it has a key, and the plugin's name as PeerUid. Null if the node needs no tunnel or can't have one.</param>
 /// <param name="Fault">A warning for the log.</param>
 internal sealed record ForeignPeer(TunnelEvent.TunnelOpened? Tunnel, string? Fault = null);
 
 /// <summary>Keeps a tunnel to every node that still runs another plugin, so that a cluster can migrate node by node.</summary>
-/// <remarks>Once a node's agent has joined the mesh, the mesh decides its tunnel. Lives on the event loop.</remarks>
+/// <remarks>Once a node has joined Fabric's own tunnel mesh, its tunnel is no longer managed here. Lives on the event loop.</remarks>
 /// <param name="closeReason">The reason given for closing a tunnel that no object requires any more.</param>
 internal sealed class ForeignTunnels(string plugin, string closeReason, NodeProjection projection, IEntityHost host, ILogger log)
 {

@@ -25,7 +25,7 @@ internal sealed class ClientRoute(ConnectionEnd client, IpAddress source, Packet
     /// <summary>The node at which the connections enter the pod network, usually the client's own; null if unknown.</summary>
     public NodeName? EntryNode { get; set; } = client.Node;
 
-    /// <summary>The packet to a LoadBalancer IP, external IP or node port, which rules may stop before it has an endpoint.</summary>
+    /// <summary>The packet to a LoadBalancer IP, external IP or node port, which may be dropped before an endpoint is chosen.</summary>
     public PacketQuery? FrontendPacket { get; set; }
 
     public List<Leg> Legs { get; } = [];

@@ -110,7 +110,7 @@ internal sealed class PolicyRemedies(Func<NodeName?, string?, PodInfo?> labelsOf
     }
 
     /// <summary>The remedy for one end of the connection.</summary>
-    /// <param name="Advice">Applies if there is no manifest.</param>
+    /// <param name="Advice">The text to show if there is no NetworkPolicy manifest.</param>
     /// <param name="Edit">The command that opens the policy which the advice is about.</param>
     /// <param name="Warning">What the manifest allows besides the connection.</param>
     private sealed record Step(string Advice, string? Manifest = null, string? Edit = null, string? Warning = null);

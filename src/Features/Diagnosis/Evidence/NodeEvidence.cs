@@ -26,7 +26,7 @@ public sealed record AddressList(ImmutableArray<IpAddress> Addresses);
 
 /// <summary>What happened on a node in a time range, apart from its traffic.</summary>
 /// <param name="LabeledPods">The pods with their latest labels.</param>
-/// <param name="Gaps">A warning for each missing part.</param>
+/// <param name="Gaps">Warnings about data that is missing from the result.</param>
 public sealed record NodeEvidence(ImmutableArray<ConnectionEnd> Pods, [property: JsonPropertyName("labels")] ImmutableArray<RecordedPod> LabeledPods,
     ImmutableArray<NodeFault> Faults, ImmutableArray<ObjectChange> Changes, ImmutableArray<ListenerScan> Scans, ImmutableArray<string> Gaps)
 {
@@ -35,7 +35,7 @@ public sealed record NodeEvidence(ImmutableArray<ConnectionEnd> Pods, [property:
 }
 
 /// <summary>The connection attempts in one node's flow records.</summary>
-/// <param name="Gaps">A warning for each missing part.</param>
+/// <param name="Gaps">Warnings about data that is missing from the result.</param>
 public sealed record NodeAttempts(bool HasRecords, ImmutableArray<FlowAttempts> Flows, ImmutableArray<string> Gaps)
 {
     /// <summary>In a query for failures only, whether the node has also recorded a fault of its own or of a path.</summary>

@@ -12,7 +12,7 @@ internal sealed class NameResolver(EvidenceSource source)
     private const int MaxAliases = 4;
 
     /// <exception cref="UnknownNameException">A name matched nothing in the time range.</exception>
-    /// <exception cref="CommandException">It can't be a source.</exception>
+    /// <exception cref="CommandException">The name is a Service or a domain, which can't be a source.</exception>
     public async Task<ResolvedEndpoint> ResolveSourceAsync(EndpointName name) => name.Address is { } address ? await ResolveAddressAsync(address)
         : await FindPodOrWorkloadAsync(name) ?? throw (name.Kind is EndpointKind.Service or EndpointKind.Domain
             ? new CommandException(ExitCode.Usage, $"{name} can only be the destination: name a pod, a workload or an address as the source")

@@ -2,7 +2,10 @@ using Fabric.CommandLine;
 
 namespace Fabric.Diagnosis;
 
-/// <summary>Limits routes to those of a namespace-scoped user (a team). Remedies that the team can't apply are replaced by whom to contact.</summary>
+/// <summary>
+/// Limits a diagnosis to the routes (each one client's connections to the destination) that a namespace-scoped user (a team) may see. Remedies that the team
+/// can't apply are replaced by whom to contact.
+/// </summary>
 /// <remarks>
 /// A route that crosses the namespace boundary is shown only if it has a recorded attempt. Otherwise a team could probe other namespaces' rules,
 /// because any address may forward to one of their Services.

@@ -2,10 +2,10 @@ using Fabric.Agent.Endpoints;
 
 namespace Fabric.DomainNames.Agent;
 
-/// <summary>Reports what keeps rules with domain names from working, in <c>fabric status</c> and in the NodeNetwork.</summary>
+/// <summary>Reports what keeps policy rules with domain names from working, in <c>fabric status</c> and in the NodeNetwork.</summary>
 internal sealed class DnsStatus(DnsInterceptor interceptor, AnswerLearner learner, DnsRecorder recorder, TrustedResolvers resolvers) : IStatusSource
 {
-    /// <summary>An eviction, or an untrusted, unread or lost answer, is reported for this long.</summary>
+    /// <summary>How long a DNS answer that was evicted, untrusted, rate-limited or lost is reported.</summary>
     private static readonly TimeSpan s_reportDuration = TimeSpan.FromMinutes(10);
 
     public AgentStatus AddTo(AgentStatus status)

@@ -9,7 +9,10 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.DomainNames.Agent;
 
-/// <summary>The trusted resolvers, by the addresses that pods query. The watch starts on first use. Lives on the event loop.</summary>
+/// <summary>
+/// The DNS resolvers whose answers count for policy rules with domain names, by the addresses that pods query. The watch of the cluster's DNS Service starts on
+/// first use. Lives on the event loop.
+/// </summary>
 internal sealed class TrustedResolvers : IAgentPart
 {
     /// <summary>kubeadm, k3s, RKE2, Kubespray, Talos and the large clouds label their DNS Service like this, whatever its name.</summary>

@@ -9,8 +9,8 @@ using Fabric.Ovs.OpenFlow;
 
 namespace Fabric.Egress.Agent;
 
-/// <summary>Sends <see cref="EgressRedirects"/> for this node's egress IPs to the nodes whose agents are absent.</summary>
-/// <remarks>Lives on the event loop.</remarks>
+/// <summary>Sends <see cref="EgressRedirects"/> for this node's egress IPs to the nodes whose agents are down or unreachable.</summary>
+/// <remarks>A redirect is a packet from which the receiving bridge learns that an egress IP has moved, without its agent. Lives on the event loop.</remarks>
 internal sealed class EgressRedirector(NodeName self, IEgressSource cluster, ClusterLink link, NodeProjection projection, ISwitch ovs, TimeProvider time)
     : IAgentPart
 {

@@ -4,6 +4,7 @@ using Fabric.Messages;
 namespace Fabric.Egress;
 
 /// <summary>The stream <c>egress/CLUSTER</c>: the EgressAddress objects, and the pods that they select.</summary>
+/// <remarks>Each EgressAddress gets a cluster-wide number, which its pods' egress packets carry in the tunnel key.</remarks>
 public abstract record EgressEvent : IEvent
 {
     private EgressEvent()
@@ -12,7 +13,7 @@ public abstract record EgressEvent : IEvent
 
     public abstract string Describe();
 
-    /// <summary>An object is new, or selects other pods.</summary>
+    /// <summary>An EgressAddress was created, or its selectors changed.</summary>
     /// <param name="Uid">Distinguishes objects with the same name, which also get different numbers.</param>
     /// <param name="Pods">The selected pods, in the format of a policy's pod set: <c>pods app=web in namespaces team=a</c>.</param>
     /// <param name="Since">When it got its number. If two objects select a pod, the older one wins.</param>

@@ -5,7 +5,10 @@ using Fabric.Ovs.Unixctl;
 
 namespace Fabric.FlowRecords.Agent;
 
-/// <summary>Reads kernel and userspace conntrack and denied packets, each as often as its cost allows. One thread at a time, off the event loop.</summary>
+/// <summary>
+/// Reads the kernel's and the userspace datapath's conntrack tables, and the packets that policies denied. The longer a dump takes, the less often it runs. One
+/// thread at a time, off the event loop.
+/// </summary>
 internal sealed class ConnectionCollector(KernelConnections kernel, UserspaceConnections userspace, DeniedPackets denied, TimeProvider time)
 {
     private (long At, TimeSpan Duration)? _lastKernelDump, _lastUserspaceDump;

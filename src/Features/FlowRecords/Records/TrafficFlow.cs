@@ -26,6 +26,7 @@ public sealed record TrafficFlow(TrafficEnd Source, TrafficEnd Target, byte Prot
     /// <summary>The source address that the endpoint sees, if a node has masqueraded the client of a Service.</summary>
     public IpAddress? TranslatedSource { get; init; }
 
+    /// <summary>The egress IP with which the connection leaves the cluster; null if it has none.</summary>
     [JsonPropertyName(OutboundSourceName.Json)]
     public IpAddress? OutboundSource { get; init; }
 

@@ -105,7 +105,7 @@ internal sealed class DropLog(Func<NodeState> getState, TimeProvider time, ILogg
         if (FindLocalPod(localAddress, key.Network) is not { } pod
             || state.Policies.Pods.GetValueOrDefault(PodPolicies.KeyOf(pod.Namespace, pod.Name, NetworkOf(key.Network))) is not { } policies)
             return null;
-        // An evaluator caches the sets that it has indexed.
+        // An evaluator caches the address sets that it has indexed.
         if (_evaluator is not { } evaluator || !ReferenceEquals(evaluator.State, state.Policies))
             _evaluator = evaluator = (state.Policies, new PolicyEvaluator(state.Policies));
         return new ServiceEvaluator(evaluator.Evaluator, state.Bridge.Configured).Evaluate(policies, key.Direction, key.Connection);
@@ -150,7 +150,7 @@ internal sealed class DropLog(Func<NodeState> getState, TimeProvider time, ILogg
             .MaxBy(p => p.IsDesired)?.Request!.Pod;
     }
 
-    /// <summary>Null: the default network.</summary>
+    /// <summary>The virtual network with this VNI; null for the default network.</summary>
     private NetworkName? NetworkOf(uint vni)
     {
         foreach (var network in getState().Networks.Values)

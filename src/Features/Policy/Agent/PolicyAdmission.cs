@@ -81,7 +81,7 @@ internal sealed class PolicyAdmission(
 
     public void RemovePod(string ns, string name) => _podsBeforeSync.Remove(PodPolicies.KeyOf(ns, name, null));
 
-    /// <summary>A change with only the closed pods. Everything else in the journal stays in effect until it can be compared.</summary>
+    /// <summary>A change with only the closed pods. The other journalled policies stay in effect until all have been read from the API.</summary>
     public PoliciesChanged ClosedPodsChange(PolicyState state)
     {
         ImmutableArray<PodPolicies> closed =

@@ -49,7 +49,7 @@ public sealed record PodPolicies(
     public override int GetHashCode() => HashCode.Combine(Namespace, Name, Network, Rules.Length);
 }
 
-/// <summary>A rule that applies to a pod's traffic.</summary>
-/// <param name="Port">The pod's own port that an ingress rule names; null if the rule names none.</param>
+/// <summary>A rule that applies to a pod's traffic, by its id.</summary>
+/// <param name="Port">What an ingress rule's named port resolves to in this pod; null if the rule has no named port.</param>
 public readonly record struct AppliedRule(
     uint Rule, [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] PortRange? Port = null);

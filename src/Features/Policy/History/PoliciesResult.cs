@@ -68,7 +68,7 @@ public sealed record SelectedPodEntry(
 
 /// <summary>A rule that applies to a pod's traffic.</summary>
 /// <param name="Id">The id of the <see cref="PolicyRuleEntry"/>.</param>
-/// <param name="Port">The pod's own port that an ingress rule names; null if the rule names none.</param>
+/// <param name="Port">What an ingress rule's named port resolves to in this pod; null if the rule has no named port.</param>
 public sealed record AppliedRuleEntry(uint Id, PortRange? Port);
 
 /// <summary>One rule, as <see cref="PolicyRule"/> describes it.</summary>

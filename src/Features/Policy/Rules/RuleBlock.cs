@@ -15,7 +15,7 @@ internal sealed class RuleBlock : IEquatable<RuleBlock>
     private readonly bool _hasGateways;
 
     /// <param name="rule">The rule that names it.</param>
-    /// <param name="attachments">The rule's attachments if it applies to a secondary network, where nodes have no addresses.</param>
+    /// <param name="attachments">The rule's NetworkAttachmentDefinitions if it applies to a secondary network, where nodes have no addresses.</param>
     public RuleBlock(IpBlock block, PolicyRule rule, ImmutableArray<string> attachments)
     {
         (_block, _hasNodes) = (block, attachments.IsEmpty);
@@ -25,7 +25,7 @@ internal sealed class RuleBlock : IEquatable<RuleBlock>
     }
 
     /// <summary>
-    /// The human-readable name of the set in the journal: <c>10.0.0.0/8</c>, <c>to 10.0.0.0/8 except 10.1.0.0/16</c>, <c>10.0.0.0/8 on shop/lan</c>.
+    /// The human-readable name of its address set in the journal: <c>10.0.0.0/8</c>, <c>to 10.0.0.0/8 except 10.1.0.0/16</c>, <c>10.0.0.0/8 on shop/lan</c>.
     /// </summary>
     public string Name { get; }
 

@@ -6,7 +6,7 @@ using static Fabric.VirtualIps.ClusterAddresses;
 
 namespace Fabric.VirtualIps;
 
-/// <summary>Decides which address an owner gets, or why it gets none.</summary>
+/// <summary>Decides which virtual IP an owner (a Service or another object that claims one) gets, or why it gets none.</summary>
 internal static class AddressAllocator
 {
     public static Decision Allocate(State state, Command.AllocateIp request, DateTimeOffset at)
@@ -84,7 +84,7 @@ internal static class AddressAllocator
         address == request.Preferred || state.Allocations.ContainsKey(address) ? null : request.Published.GetValueOrDefault(address);
 
     /// <summary>
-    /// Whether an owner must release an address that it shares with an incompatible owner. The policy Local restricts the nodes, so the owner with that policy
+    /// Whether an owner must release an address that it shares with an incompatible owner. externalTrafficPolicy Local restricts the nodes, so its user
     /// releases it; if both have it, the later one does.
     /// </summary>
     private static bool MustRelease(State state, IpAddress address, Command.AllocateIp request)

@@ -7,8 +7,8 @@ namespace Fabric.VirtualIps;
 /// <summary>The cluster's virtual IPs, their owners, and the nodes that announce them.</summary>
 public static class VirtualIpResults
 {
-    /// <param name="assignments">Null: not known.</param>
-    /// <param name="cluster">Null for the past.</param>
+    /// <param name="assignments">The node that announces each address; null if that is not known.</param>
+    /// <param name="cluster">The cluster store's status; null in a result for a past time.</param>
     public static AddressesResult Addresses(
         TimestampedState at, ClusterAddresses.State addresses, AddressAssignments.State? assignments,
         ClusterStoreInfo? cluster = null) => new(at.At, at.Node, cluster,

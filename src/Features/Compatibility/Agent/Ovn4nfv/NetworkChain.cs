@@ -47,7 +47,7 @@ public sealed record NetworkChain(string Namespace, ImmutableArray<string> Hops,
             hasEnds ? parts[0] : null, hasEnds ? parts[^1] : null, left, right);
     }
 
-    /// <summary>Whether a chain element is a network. OPNFV's plugin names networks; Nodus selects them by their label <c>net</c>.</summary>
+    /// <summary>Whether a chain element is a network. ovn4nfv lists networks by name; its successor Nodus selects them by the label <c>net</c>.</summary>
     private static bool IsNetwork(string part) =>
         part.StartsWith("net=", StringComparison.Ordinal) || part.Length > 0 && !part.Contains('=', StringComparison.Ordinal);
 

@@ -8,7 +8,7 @@ using static Fabric.Datapath.Reconcile.FlowPlan;
 
 namespace Fabric.Egress.Agent;
 
-/// <summary>The flows of egress IPs. There are none while the cluster has no egress object.</summary>
+/// <summary>Computes the flows for egress IPs; none while the cluster has no EgressAddress. A path is one such object's IPs and their nodes.</summary>
 /// <remarks>Not thread-safe; lives on the event loop.</remarks>
 /// <param name="notMasqueraded">Destinations that pods always reach from their own node.</param>
 public sealed class EgressPlan(ImmutableArray<Cidr> notMasqueraded) : IFlowSource
@@ -126,7 +126,7 @@ public sealed class EgressPlan(ImmutableArray<Cidr> notMasqueraded) : IFlowSourc
 
     private static PersistenceId OwnerOf(AttachmentId attachment) => new(PodKind, attachment.ToString());
 
-    /// <param name="Egress">Null: it is not known whether an object selects the pod.</param>
-    /// <param name="PathOwner">The flow owner of the pod's egress object.</param>
+    /// <param name="Egress">Null: it is not known whether an EgressAddress selects the pod.</param>
+    /// <param name="PathOwner">The flow owner of the pod's EgressAddress.</param>
     private sealed record PlannedPod(PortEvent.AttachmentRequested Request, PodEgress? Egress, PersistenceId? PathOwner);
 }

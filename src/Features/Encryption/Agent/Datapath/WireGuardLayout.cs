@@ -5,7 +5,7 @@ namespace Fabric.Encryption.Agent;
 /// <summary>The devices, ports and packet sizes of WireGuard on a node.</summary>
 /// <remarks>
 /// A device has one private key, and an allowed IP has one peer. So the old and the new key of a rotation can only work side by side on different devices, at
-/// both ends. Each combination of an even or odd own generation with an even or odd generation of the peer has a device and a port.
+/// both ends. Each rotation increments a key's generation. There is a device and a port for each even/odd combination of the local and peer generations.
 /// </remarks>
 public static class WireGuardLayout
 {
@@ -28,7 +28,7 @@ public static class WireGuardLayout
 
     public static int[] DevicesOf(int ownGeneration) => [DeviceOf(ownGeneration, 0), DeviceOf(ownGeneration, 1)];
 
-    /// <summary>Whether a node's ports exist, and each of its keys has devices of its own.</summary>
+    /// <summary>Whether a node's UDP ports are in range, and it has one key or two consecutive ones, which therefore use different devices.</summary>
     public static bool IsValid(int port, IReadOnlyList<WireGuardKey?> keys) => port is > 0 and <= MaxPort
         && (keys is [not null] || keys is [{ } old, { } newest] && newest.Generation == old.Generation + 1);
 

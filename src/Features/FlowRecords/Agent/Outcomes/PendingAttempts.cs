@@ -6,7 +6,7 @@ namespace Fabric.FlowRecords.Agent;
 /// <summary>Tracks new conntrack entries until their outcomes are known, and counts each at the time when it began. One thread at a time.</summary>
 internal sealed class PendingAttempts(ConnectionSums sums, OutcomeHints hints)
 {
-    /// <summary>Beyond this limit, successes are not counted. The same capacity again is reserved for unanswered attempts.</summary>
+    /// <summary>The limit of tracked new attempts; further successes are not counted. As many entries again are reserved for unanswered attempts.</summary>
     public const int MaxNew = 16_384;
 
     /// <summary>After this time an attempt counts as unanswered. Linux has sent its SYN at least twice by then.</summary>
@@ -100,7 +100,7 @@ internal sealed class PendingAttempts(ConnectionSums sums, OutcomeHints hints)
             return false;
         if (error is null)
             RememberServer(key, now);
-        // The host's entry counts an attempt that it has translated.
+        // If kube-proxy translated the attempt, it is counted with the host's conntrack entry instead.
         var isTranslated = hints.IsTranslated(key, sourcePort);
         if (isTranslated != true)
             sums.Add(key with { IsUntranslated = isTranslated == false }, error ?? TrafficOutcome.Unanswered, attempt.Weight, attempt.StartedAt);

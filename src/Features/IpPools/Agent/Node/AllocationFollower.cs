@@ -19,9 +19,10 @@ internal sealed class AllocationFollower(NodeParameters node) : StreamFollower<A
     /// <summary>The sequence number of the state's last event. Later events may have been read, but not applied yet.</summary>
     public long Version { get; private set; }
 
+    /// <summary>Gives the allocator's actor this copy of the state, so that it need not download a snapshot.</summary>
     public void Seed(ClusterEntity<Allocations> allocator) => allocator.Seed(State ?? Allocations.Empty, Version, _hlc);
 
-    // Other nodes' blocks and claims reach the journal as routes.
+    // Events about other nodes' address blocks and claims are not copied to this node's journal, which records the resulting routes instead.
     protected override bool IsRelevant(IEvent e) => e switch
     {
         IpPoolEvent.BlockTaken taken => taken.Node == Self,

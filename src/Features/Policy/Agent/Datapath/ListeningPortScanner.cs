@@ -8,7 +8,10 @@ using Fabric.Ovs.OpenFlow;
 
 namespace Fabric.Policy.Agent;
 
-/// <summary>Finds a pod's listening ports when its connections are stalled because conntrack has lost them.</summary>
+/// <summary>
+/// Finds a pod's listening ports when its connections are stalled because conntrack has lost them. The ports show which side of such a connection is the
+/// server, and so which policy rules apply.
+/// </summary>
 /// <remarks>
 /// The ports are rarely needed and can change at any time, so they are kept only while they are needed, and are rescanned during that time. Lives on the
 /// event loop.

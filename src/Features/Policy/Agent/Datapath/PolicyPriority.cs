@@ -11,6 +11,7 @@ internal static class PolicyPriority
         public const ushort MidStream = 200;
     }
 
+    /// <summary>For packets of established TCP connections that conntrack has lost.</summary>
     public static class MidStream
     {
         public const ushort FromServer = 300;
@@ -33,6 +34,8 @@ internal static class PolicyPriority
         public const ushort ConjunctionVerdict = 60_000;
         public const ushort DomainRuleBase = 59_200;
         public const ushort RuleBase = 100;
+
+        /// <summary>Resubmits a packet that no rule matched. Overlapping rules are looked up in separate rounds.</summary>
         public const ushort NextRound = 1;
     }
 

@@ -6,7 +6,7 @@ using Fabric.Messages;
 
 namespace Fabric.Routing.Agent;
 
-/// <summary>The nftables table that forwards peers' direct packets from the node's interfaces to the bridge.</summary>
+/// <summary>The nftables table that forwards other nodes' directly routed (unencapsulated) pod packets from this node's interfaces to the bridge.</summary>
 /// <remarks>
 /// Routing could not do that. It delivers packets for the gateway's own addresses to the host, although they may be replies that the bridge must translate.
 /// </remarks>

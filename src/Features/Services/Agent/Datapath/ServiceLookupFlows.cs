@@ -7,8 +7,8 @@ using static Fabric.Datapath.Pipeline.PipelineSteps;
 namespace Fabric.Services.Agent;
 
 /// <summary>
-/// Finds the connection to a Service for packets that no frontend's address and port match: fragments, ICMP errors, and TCP after its Service was deleted.
-/// They are looked up in the Services' zone without translation, and then pass the table Conntrack again.
+/// Finds the connection to a Service for packets that no Service's address and port match: fragments, ICMP errors, and TCP after its Service was deleted.
+/// They are looked up in the Services' conntrack zone without translation, and then pass the table Conntrack again.
 /// </summary>
 /// <remarks>The kernel datapath continues with the reassembled datagram. The userspace datapath needs <see cref="UserspaceFragmentFlows"/>.</remarks>
 internal static class ServiceLookupFlows

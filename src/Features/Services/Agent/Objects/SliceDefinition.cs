@@ -3,7 +3,7 @@ using Fabric.Messages;
 
 namespace Fabric.Services.Agent;
 
-/// <summary>Some endpoints of a Service as one node sees them: the serving ones, each of which listens on all the ports.</summary>
+/// <summary>An EndpointSlice as one node sees it: only the serving endpoints, each of which listens on all the ports.</summary>
 /// <param name="Service">The Service's name; its namespace is the EndpointSlice's.</param>
 /// <param name="Endpoints">All of one family.</param>
 public sealed record SliceDefinition(string Service, bool IsV6, ImmutableArray<PortDefinition> Ports, ImmutableArray<EndpointDefinition> Endpoints)

@@ -6,7 +6,7 @@ using static Fabric.Cluster.LeaderTerm;
 
 namespace Fabric.VirtualIps.Agent;
 
-/// <summary>Allocates the pools' addresses to the objects that claim them, assigns each address to a node, and updates the objects' status.</summary>
+/// <summary>Allocates virtual IPs from AddressPools to the objects that claim them, assigns each address to a node, and updates the objects' status.</summary>
 /// <remarks>Nothing here waits for Kubernetes: it uses the objects as last seen, and a separate loop writes their status.</remarks>
 /// <param name="source">Null outside Kubernetes.</param>
 public sealed class AddressController(LeaderTerm term, IAddressObjects? source, bool ignoresExcludeLabel) : ISingletonController, IRangeOwner

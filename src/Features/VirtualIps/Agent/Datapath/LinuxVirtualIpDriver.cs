@@ -10,7 +10,7 @@ using Microsoft.Extensions.Logging;
 namespace Fabric.VirtualIps.Agent;
 
 /// <summary>Configures virtual IPs as kernel addresses with a lifetime. An nftables table blocks access to the host's own services at them.</summary>
-/// <remarks>Any thread; the work runs on pool threads.</remarks>
+/// <remarks>Thread-safe; the work runs on the thread pool.</remarks>
 public sealed class LinuxVirtualIpDriver : IVirtualIpDriver, IDisposable
 {
     private const string Operation = "add virtual IPs";
