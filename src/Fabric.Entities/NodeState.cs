@@ -33,7 +33,7 @@ public sealed record NodeState(
         init => field = value ?? ImmutableSortedDictionary<NetworkName, NetworkEvent.NetworkJoined>.Empty;
     } = ImmutableSortedDictionary<NetworkName, NetworkEvent.NetworkJoined>.Empty;
 
-    /// <summary>Networks in which this node may have lost its blocks, because it was removed from the cluster after joining them.</summary>
+    /// <summary>Networks in which this node may have lost its address blocks, because it was removed from the cluster after joining them.</summary>
     [JsonPropertyName("doubtfulNetworks")]
     public ImmutableSortedSet<NetworkName> UnconfirmedNetworks
     {
@@ -69,7 +69,7 @@ public sealed record NodeState(
     [JsonIgnore]
     public RoutedPrefixes Prefixes => s_prefixSlice < 0 ? RoutedPrefixes.Empty : ((IRoutedPrefixSource)Slices[s_prefixSlice]).Prefixes;
 
-    /// <summary>The prefixes that are routed to this node.</summary>
+    /// <summary>The pod address ranges that are routed to this node in addition to its pod CIDRs.</summary>
     [JsonIgnore]
     public ImmutableSortedSet<Cidr> LocalPrefixes => Agent is { } agent ? Prefixes.ForNode(agent.Node) : [];
 
@@ -105,7 +105,7 @@ public sealed record NodeState(
     public bool IsRoutedLocally(IpAddress address) =>
         PodCidrs.Any(cidr => cidr.Contains(address)) || Prefixes.Find(address) is { } route && route.Node == Agent?.Node;
 
-    /// <summary>Whether an address is in a routed CIDR, but in no node's prefix.</summary>
+    /// <summary>Whether an address is in one of the additional pod address ranges, but not currently routed to any node.</summary>
     public bool IsUnrouted(IpAddress address) => Bridge.Configured?.RoutedCidrs?.Any(cidr => cidr.Contains(address)) == true && Prefixes.Find(address) is null;
 
     /// <summary>The tunnel to the peer that an address of the default network is routed to; null if there is none.</summary>

@@ -5,6 +5,7 @@ using Akka.Event;
 namespace Fabric.Actors;
 
 /// <summary>The parent of a host's actors. It starts them, and restarts those that fail until their restart budget is spent.</summary>
+/// <remarks>Each entity has a slot: the state that outlives its actor, such as queued requests and the restart budget.</remarks>
 internal sealed class EntitySupervisor : UntypedActor, IWithTimers
 {
     private readonly HostExtension _actors = HostExtension.Of(Context.System);

@@ -10,7 +10,7 @@ namespace Fabric.Actors;
 public abstract class SharedStream
 {
     /// <summary>
-    /// How many events before a snapshot stay, so that a reader that lags a little needs no snapshot. Older ones are pruned once the snapshot has been
+    /// How many events before a snapshot are kept, so that a reader that lags a little needs no snapshot. Older ones are pruned once the snapshot has been
     /// read back.
     /// </summary>
     public required int KeepEvents { get; init; }

@@ -16,9 +16,10 @@ public sealed record EventEnvelope
 
     public required CommitId CommitId { get; init; }
 
+    /// <summary>The hybrid logical clock (HLC) timestamp.</summary>
     public required Hlc Hlc { get; init; }
 
-    /// <summary>The writer's wall clock, as it read it.</summary>
+    /// <summary>The writer's unadjusted wall-clock time.</summary>
     public required DateTimeOffset WallTime { get; init; }
 
     public required string Manifest { get; init; }

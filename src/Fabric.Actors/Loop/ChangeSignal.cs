@@ -7,7 +7,7 @@ namespace Fabric.Actors;
 /// </para>
 /// <para>
 /// Waiters await the very task that is completed here. Task.WhenAny and Task.WaitAsync in between would complete on a
-/// pool thread, because that task runs its continuations asynchronously, and so leave a simulation's only thread.
+/// pool thread, because that task runs its continuations asynchronously, which would break single-threaded simulation tests.
 /// </para>
 /// </remarks>
 public sealed class ChangeSignal

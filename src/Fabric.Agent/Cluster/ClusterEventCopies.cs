@@ -10,7 +10,7 @@ namespace Fabric.Agent.Cluster;
 
 /// <summary>Copies cluster events into the node's journal before they are acted on, each at most once.</summary>
 /// <remarks>
-/// After a restart without the store, the tunnel peers are restored from the copies. They also serve queries about the cluster's history.
+/// If the cluster store is unavailable at a restart, the tunnel peers are restored from the copies. They also serve queries about the cluster's history.
 /// </remarks>
 public sealed class ClusterEventCopies(IEntityHost host, NodeProjection projection, ILogger<ClusterEventCopies> log)
 {
@@ -21,7 +21,7 @@ public sealed class ClusterEventCopies(IEntityHost host, NodeProjection projecti
             envelope.Stream, envelope.SequenceNr, envelope.Manifest, envelope.Hlc, JsonElement.Parse(envelope.Payload.Span), envelope.Event!.Describe()),
         new AskContext(envelope.Correlation, AskTimeout, envelope.Causation, envelope.ObjectRef));
 
-    /// <summary>Copies the event that reports a stream's rebuild from the nodes, with the sequence number and timestamp of the new snapshot.</summary>
+    /// <summary>Copies the event saying that a stream was rebuilt from the nodes' replicas, with the new snapshot's sequence number and timestamp.</summary>
     public Task CopyAsync(PersistenceId stream, long sequenceNr, Hlc hlc, StreamRebuilt e) => HasCopy(stream, sequenceNr) ? Task.CompletedTask : WriteAsync(
         new ClusterEventObserved(
             stream, sequenceNr, ClusterEvents.Catalog.ManifestOf(e), hlc, JsonElement.Parse(ClusterEvents.Catalog.Encode(e)), e.Describe()),

@@ -4,7 +4,7 @@ using Fabric.Datapath.Reconcile;
 
 namespace Fabric.Agent.Cluster;
 
-/// <summary>Makes the leader's overlay options (type, port, VNI) the cluster's, if --confirm-change allows it or the leader is the only node.</summary>
+/// <summary>Applies the leader's overlay options (type, port, VNI) to the cluster, if --confirm-change allows it or the leader is the only node.</summary>
 internal sealed class OverlayChangeController(LeaderTerm term, NodeParameters node, NodeProjection projection) : ISingletonController
 {
     public Task WatchAsync(CancellationToken cancellationToken) => Task.Delay(Timeout.InfiniteTimeSpan, term.Time, cancellationToken);

@@ -160,7 +160,7 @@ public static class CniResultWriter
     }
 }
 
-/// <summary>The agent's last frame for each outcome of a call.</summary>
+/// <summary>Builds the agent's final message to the CNI binary for each outcome of a call.</summary>
 public static class CniReply
 {
     /// <summary>ADD succeeded.</summary>

@@ -19,7 +19,7 @@ internal sealed class SecondaryInterfaceReader(InterfaceAnnotations annotations,
     private const string Type = "ovn4nfv";
 
     /// <param name="primaryName">The interface that the runtime attaches. No other interface may have its name.</param>
-    /// <returns>The interfaces, or the error (7) that names annotation, element and field.</returns>
+    /// <returns>The interfaces, or an invalid-configuration error (CNI code 7) that names the annotation, element and field.</returns>
     public static (RequestedInterfaces? Interfaces, CniError? Error) Read(
         InterfaceAnnotations annotations, PodRef pod, InterfaceName primaryName, CorrelationId correlation)
     {

@@ -7,7 +7,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace Fabric.Agent.Endpoints;
 
-/// <summary>Reads an operation's parameters. <see cref="Fault"/> is the first error in them.</summary>
+/// <summary>Parses the query parameters of an admin API operation. <see cref="Fault"/> is the first error in them.</summary>
 public sealed class OperationParameters(IQueryCollection query)
 {
     private readonly HashSet<string> _knownNames = new(StringComparer.Ordinal);
@@ -25,7 +25,7 @@ public sealed class OperationParameters(IQueryCollection query)
     {
         var text = Text(name);
         if (text is not (null or "true" or "false"))
-            _fault ??= new AdminError($"'{name}' is true or false, not '{text}'", name, text, ["true", "false"]);
+            _fault ??= new AdminError($"'{name}' must be true or false, not '{text}'", name, text, ["true", "false"]);
         return text == "true";
     }
 
@@ -55,7 +55,7 @@ public sealed class OperationParameters(IQueryCollection query)
         if (!Cidr.TryParse(text, CultureInfo.InvariantCulture, out var cidr))
             _fault ??= new AdminError($"'cidr' must be ADDRESS/PREFIX with the host bits zero, like 10.245.0.0/16, not '{text}'", "cidr", text, []);
         if (!int.TryParse(length ?? (cidr.IsV6 ? "64" : "24"), NumberStyles.None, CultureInfo.InvariantCulture, out var bits))
-            _fault ??= new AdminError($"'nodePrefixLength' is a number of bits, not '{length}'", "nodePrefixLength", length, []);
+            _fault ??= new AdminError($"'nodePrefixLength' must be a number of bits, not '{length}'", "nodePrefixLength", length, []);
         return new ClusterCidr(cidr, bits);
     }
 
@@ -101,7 +101,7 @@ public sealed class OperationParameters(IQueryCollection query)
         var lengths = List("blockPrefixLength", "a number of bits", (string s, out int bits) =>
             int.TryParse(s, NumberStyles.None, CultureInfo.InvariantCulture, out bits));
         if (lengths.Length > Math.Max(1, cidrs.Length))
-            _fault ??= new AdminError("'blockPrefixLength' is one number for each subnet", "blockPrefixLength", Text("blockPrefixLength"), []);
+            _fault ??= new AdminError("'blockPrefixLength' must have at most one number for each subnet", "blockPrefixLength", Text("blockPrefixLength"), []);
         if (gateways.GroupBy(g => g.IsV6).Any(g => g.Count() > 1) || gateways.Any(g => !cidrs.Any(c => c.IsV6 == g.IsV6)))
             _fault ??= new AdminError("'gateway' is one address for each subnet", "gateway", Text("gateway"), []);
         if (excluded.Any(e => !cidrs.Any(c => c.IsV6 == e.IsV6)))

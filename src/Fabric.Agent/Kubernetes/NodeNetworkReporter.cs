@@ -17,7 +17,7 @@ namespace Fabric.Agent.Kubernetes;
 /// agent has marked this one as absent (<see cref="AgentAbsence"/>), so the object is watched. It belongs to the Node and is deleted with it. Lives on the
 /// event loop.
 /// </remarks>
-/// <param name="jitter">As in <see cref="OwnNode"/>.</param>
+/// <param name="jitter">Returns a random number from 0 to 1 that spreads out the nodes' watch retries.</param>
 public sealed class NodeNetworkReporter(
     IKubernetesApi api, OwnNode ownNode, NodeParameters node, Func<AgentStatus> readStatus, TimeProvider time, ILogger<NodeNetworkReporter> log,
     Func<double>? jitter = null)
@@ -25,7 +25,7 @@ public sealed class NodeNetworkReporter(
     /// <summary>The token bucket's size: this many condition transitions are written without delay, because users and programs wait for them.</summary>
     private const int Burst = 5;
 
-    /// <summary>Other changes wait for this time after the last write.</summary>
+    /// <summary>The time to earn one token. Changes other than condition transitions wait this long after the last write.</summary>
     public static TimeSpan WriteInterval { get; } = TimeSpan.FromSeconds(30);
 
     /// <summary>The shorter interval is below the DaemonSet's minReadySeconds, so that a finished rollout shows ready nodes.</summary>

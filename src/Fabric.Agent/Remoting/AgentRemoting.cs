@@ -50,7 +50,7 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
     /// <summary>Whether this agent reaches no other agent, or only a few of many, so that requests will go unanswered.</summary>
     public bool IsCutOff => _contact.LostFor is { } lost && (_contact.HadContact || lost > FirstContactTimeout);
 
-    /// <summary>Whether this agent is a member, or about to join.</summary>
+    /// <summary>Whether this agent is an Akka cluster member, or about to join. Agents beyond the member limit connect as cluster clients.</summary>
     public bool IsMember => _cluster is { Status.IsClient: false };
 
     /// <summary>Whether this agent would become the leader if the present one failed.</summary>
@@ -116,7 +116,7 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
             throw new IOException($"this agent is not connected to the others{((_cluster?.JoinFault ?? _lastError) is { } reason ? $": {reason}" : "")}");
         if (UnreachableIn(cluster).Contains(node.Value))
             throw new IOException($"node {node}'s agent does not answer {options.NodeName}; 'fabric members' shows whether other nodes reach it");
-        // While member slots are free, each running agent has one, so an agent without a slot is stopped.
+        // While member slots (leases to join the Akka cluster) are free, each running agent has one, so an agent without a slot is stopped.
         var isStopped = status.IsUp && cluster.Members.Length + status.NonMembers.Length < options.MemberSlots && !status.NonMembers.Contains(node.Value);
         var target = cluster.Members.FirstOrDefault(m => m.Node == node.Value)?.Address;
         if (target is null && !isStopped)

@@ -23,7 +23,7 @@ internal sealed class PodTraces : IAsyncDisposable
 
     private PodTraces(CheckRun run) => _run = run;
 
-    /// <summary>A warning if there are no traces.</summary>
+    /// <summary>Holds a warning if the journals could not be read, so that nothing can be traced.</summary>
     public List<CheckResult> Results { get; } = [];
 
     public static async Task<PodTraces> FetchAsync(CheckRun run, ClusterNode[] nodes)

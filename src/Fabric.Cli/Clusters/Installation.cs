@@ -34,7 +34,7 @@ internal sealed record Installation(string? Image, ImmutableArray<string> PullSe
     /// <summary>The number of outdated pods in each DaemonSet with the OnDelete update strategy.</summary>
     public ImmutableArray<KeyValuePair<string, int>> OutdatedPods { get; private init; } = [];
 
-    /// <summary>The chart's defaults if Fabric is not installed.</summary>
+    /// <summary>Reads the installation from the cluster. Returns the chart's defaults if Fabric is not installed.</summary>
     public static async Task<Installation> ReadAsync(Kubectl kubectl, CancellationToken cancellationToken)
     {
         string[] names =

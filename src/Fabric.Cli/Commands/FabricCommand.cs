@@ -13,7 +13,7 @@ using Fabric.Messages;
 
 namespace Fabric.Cli;
 
-/// <summary>The command line.</summary>
+/// <summary>Builds and runs the commands of the <c>fabric</c> CLI, and maps failures to exit codes.</summary>
 internal static class FabricCommand
 {
     /// <summary>The time that an interrupted command gets to delete its temporary files. It allows for a busy machine.</summary>

@@ -31,9 +31,9 @@ public sealed class ClusterEntities : IAsyncDisposable
 
     /// <param name="agentHost">The host of this agent's entities. The new actors share its actor system.</param>
     /// <param name="supervisor"><see cref="Singletons"/> or <see cref="Operations"/>.</param>
-    /// <param name="cluster">The key of the cluster's own streams.</param>
+    /// <param name="cluster">The CLUSTER part of the stream ids, as in <c>podcidr/CLUSTER</c>.</param>
     /// <param name="writer">
-    /// This node. The commit ids contain its uid, because incarnations are counted for each uid: a reinstalled machine has the same name, and its
+    /// This node. The commit ids contain its uid, because incarnations (agent starts) are counted per uid: a reinstalled machine has the same name, and its
     /// incarnations start again.
     /// </param>
     /// <param name="mayRetry">Called after a write conflict: whether this agent may retry the command. Null always retries.</param>

@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.Cluster;
 
-/// <summary>Keeps a network's mesh equal to the members that have CIDRs in the network.</summary>
+/// <summary>Keeps a network's mesh (its list of tunnel peers) in sync with the cluster members that have CIDRs in the network.</summary>
 internal sealed class MeshController(LeaderTerm term, VtepMesh.Command.Open open, PersistenceId id)
 {
     private readonly ClusterEntity<VtepMesh.State> _mesh = term.Entities.Mesh(id);
@@ -15,7 +15,7 @@ internal sealed class MeshController(LeaderTerm term, VtepMesh.Command.Open open
 
     /// <summary>Creates the mesh if needed, and updates its members. Returns the retry delay, or null on success.</summary>
     /// <param name="cidrsOf">Returns a node uid's CIDRs in this network; empty if the node is not in it.</param>
-    /// <param name="sequenceNr">The last event that these CIDRs include.</param>
+    /// <param name="sequenceNr">The sequence number of the allocation state that the CIDRs were read from.</param>
     /// <param name="keepsCidrs">Whether a member can't have released its CIDRs. It then keeps them in the mesh if a rebuilt store has lost them.</param>
     /// <param name="addressesOf">Returns a node's additional addresses; null if the network needs none.</param>
     public async Task<TimeSpan?> SyncAsync(Func<string, ImmutableArray<Cidr>> cidrsOf, long sequenceNr, Func<Member, bool> keepsCidrs,

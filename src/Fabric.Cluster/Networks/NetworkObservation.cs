@@ -19,7 +19,7 @@ public sealed record NetworkObservation(
     DesiredNetwork Desired,
     Vni? StatusVni)
 {
-    /// <summary>The reference that events carry.</summary>
+    /// <summary>Identifies this object in the journal events that it causes.</summary>
     public ObjectRef Ref { get; init; } = new("Network", "", Name.Value, ObjectUid, ResourceVersion);
 }
 

@@ -135,6 +135,7 @@ internal static class PodCidrAllocator
                 + "Add a cluster CIDR, or remove nodes that are gone";
         }
 
+        // A block that the node reports as in use, but whose assignment the cluster store has lost.
         private Cidr? Reserved(NodeName node, bool v6) => _reserved.TryGetValue((node, v6), out var cidr) && !_allocated.Contains(cidr) ? cidr : null;
 
         // A node may get its previous block back during the quarantine, because any addresses still in use are its own.

@@ -5,6 +5,7 @@ using Fabric.Messages;
 namespace Fabric.Cluster;
 
 /// <summary>The snapshot from which a rebuilt stream continues: the entity's state, with the additional JSON property <c>rebuilt</c>.</summary>
+/// <remarks>A stream is rebuilt from the nodes' replicas when the cluster store has lost some or all of its events.</remarks>
 internal static class RebuiltSnapshot
 {
     /// <summary>The snapshot's sequence number is rounded up to a multiple of this, so that it also exceeds those that other nodes have seen.</summary>

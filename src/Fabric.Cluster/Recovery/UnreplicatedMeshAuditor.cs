@@ -3,8 +3,8 @@ using Fabric.Messages;
 
 namespace Fabric.Cluster;
 
-/// <summary>Audits the meshes that the leader writes but has no replica of, because it is not in their virtual networks.</summary>
-/// <remarks>A mesh with missing parts is rebuilt from what is left. Its nodes then add their replicas, and the leader derives the rest.</remarks>
+/// <summary>Checks for lost events in the meshes (tunnel peer lists) that the leader writes but has no replica of, as it is not in their networks.</summary>
+/// <remarks>Such a mesh is rebuilt from what the store still has. Its nodes then merge in their replicas, and the leader derives the rest.</remarks>
 internal sealed class UnreplicatedMeshAuditor(IClusterStore store, ReplicaSettings settings, TimeProvider time)
 {
     private static readonly VtepMesh s_entity = new();

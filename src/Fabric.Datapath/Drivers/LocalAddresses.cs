@@ -24,7 +24,7 @@ public static class LocalAddresses
         return [.. netlink.ListAddresses().Where(a => !serviceLinks.Contains(a.LinkIndex) && IsNodeAddress(a)).Select(a => IpAddress.From(a.Address))];
     }
 
-    /// <summary>The interfaces that have an address or could announce one, without those of pods and Services.</summary>
+    /// <summary>The interfaces that have an address or could announce a virtual IP, without those of pods and Services.</summary>
     /// <exception cref="NetlinkException">The netlink request failed.</exception>
     public static ImmutableArray<NodeInterface> ReadInterfaces()
     {

@@ -42,7 +42,7 @@ public sealed record FlowComparison(
         Foreign.Length, [.. Foreign.Take(MaxListed).Select(f => f.Text.Text)],
         Missing.Length, [.. Missing.Take(MaxListed).Select(f => f.Text.Text)], repairedAt is not null, repairedAt);
 
-    /// <summary>SHA-256 over the sorted ids, in hexadecimal.</summary>
+    /// <summary>SHA-256 over the sorted ids of the flows' interned texts, in hexadecimal.</summary>
     public static string Digest(ImmutableSortedSet<long> ids)
     {
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);

@@ -3,6 +3,7 @@ using Fabric.Datapath.Drivers;
 namespace Fabric.Datapath.Reconcile;
 
 /// <summary>Receives the reconciler's notifications for the operator. Called on the event loop; must not block or throw.</summary>
+/// <remarks>Foreign flows, groups and ports are those on the bridge that Fabric did not create.</remarks>
 public interface IReconcileObserver
 {
     void SwitchLost(string reason);
@@ -11,7 +12,7 @@ public interface IReconcileObserver
 
     void ReconcileFailed(string operation, string message);
 
-    /// <summary>Called once for a refusal, however often it is tried again.</summary>
+    /// <summary>Called once when Open vSwitch rejects an object's flows, however often they are retried.</summary>
     void FlowsRefused(FlowRefusal refusal);
 
     /// <summary>Called when the last refused flow has been accepted or is no longer wanted.</summary>
@@ -19,6 +20,7 @@ public interface IReconcileObserver
 
     void DriftFound(int foreign, int missing, bool repaired);
 
+    /// <summary>Called when the BFD state of a tunnel to another node changes.</summary>
     void PathChanged(BfdStatus path);
 
     void ForeignGroupsFound(int count, bool removed);

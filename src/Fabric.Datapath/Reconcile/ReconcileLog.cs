@@ -29,7 +29,7 @@ internal sealed class ReconcileLog(
             Texts = [.. change.Added.Concat(change.Removed).Select(f => (f.Text.Id, f.Text.Text))],
         }, cause);
 
-    /// <summary>Records foreign groups and ports. With <c>--drift report</c> every audit finds them again, so only changes are recorded.</summary>
+    /// <summary>Records groups and ports that Fabric did not create. With <c>--drift report</c> every audit finds them, so only changes count.</summary>
     public void RecordForeign(BridgeEvent.BridgeConfigured bridge, List<GroupDescription> groups, bool areRemoved, ImmutableSortedSet<string> ports)
     {
         var finding = string.Join('\n', groups);
@@ -126,7 +126,7 @@ internal sealed class ReconcileLog(
         return projection.Origins.CauseOf([.. added.Concat(removed)]);
     }
 
-    /// <summary>The cause of a change of flows. A detachment that the journal does not have yet has only its request as cause.</summary>
+    /// <summary>The cause of a change of flows. For a CNI DEL that is not journalled yet, only the request's correlation id is known.</summary>
     public EventCause CauseOf(ImmutableArray<PersistenceId> owners) =>
         owners is [{ Kind: Port.PersistenceKind } port, ..] && detachedEarly.TryGetValue(AttachmentId.Parse(port.Key), out var request)
             ? new EventCause(request, null)

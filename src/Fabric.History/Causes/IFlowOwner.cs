@@ -6,7 +6,7 @@ namespace Fabric.History;
 /// <summary>Tells <c>fabric why</c> which objects own a feature's flows.</summary>
 public interface IFlowOwner : IContribution
 {
-    /// <summary>The kind in the cookies of its flows.</summary>
+    /// <summary>The tag in an OpenFlow cookie that marks a flow as this feature's.</summary>
     FlowKind Kind { get; }
 
     /// <summary>The owners that its flows can have in this state, other than the core's ports, tunnels and bridge.</summary>

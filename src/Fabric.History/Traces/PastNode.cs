@@ -30,7 +30,7 @@ public sealed record PastNode(NodeName Name, NodeState State, RecordedFlows Flow
             cancellationToken);
 
     /// <summary>Reads the flows of a state that is already loaded.</summary>
-    /// <param name="past">A state that <see cref="FeatureStates"/> has completed.</param>
+    /// <param name="past">A state to which <see cref="FeatureStates"/> has added what features store outside the node journal.</param>
     /// <exception cref="HistoryException">No agent had started by then.</exception>
     public static async Task<PastNode> FromStateAsync(PastState past, FlowTexts texts, CancellationToken cancellationToken)
     {
@@ -66,6 +66,7 @@ public sealed record PastNode(NodeName Name, NodeState State, RecordedFlows Flow
         return [.. groups, .. referenced.Except(groups.Select(group => group.Id)).Select(id => new GroupDescription(id, GroupType.Select, []))];
     }
 
+    /// <summary>Adds the flows that features install without recording them in the journal, such as those for DNS answers.</summary>
     private static FlowTables WithUnplanned(NodeState state, FlowTables recorded) =>
         ITraceStep.All.SelectMany(step => step.UnplannedFlows(state, recorded)).Aggregate(recorded, (all, flow) => all.Add(flow));
 
@@ -78,7 +79,7 @@ public sealed record PastNode(NodeName Name, NodeState State, RecordedFlows Flow
         return ParseValid(drift.Found.Found).Aggregate(tables, (all, flow) => all.Add(flow));
     }
 
-    // A foreign flow may use what this library can't parse. Skip it, and do not guess what it does.
+    // Another program's flow may use syntax that this library can't parse. Skip it, and do not guess what it does.
     private static IEnumerable<Flow> ParseValid(ImmutableArray<string> texts) =>
         texts.Select(text => Flow.TryParse(text, out var flow, out _) ? flow : null).OfType<Flow>();
 }

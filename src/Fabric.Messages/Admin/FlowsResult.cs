@@ -20,7 +20,7 @@ public sealed record FlowEntry(
     DateTimeOffset? ForeignSince = null);
 
 /// <summary>The differences that were found on the bridge and not repaired (<c>--drift report</c>).</summary>
-/// <param name="Foreign">The number of foreign flows found; the result lists at most 20 of them.</param>
+/// <param name="Foreign">The number of flows found that Fabric did not install; the result lists at most 20 of them.</param>
 /// <param name="Missing">The number of Fabric's own flows found missing.</param>
 /// <param name="MissingFlows">At most 20 of the missing flows, in ovs-ofctl's syntax.</param>
 public sealed record DriftInfo(DateTimeOffset FoundAt, int Foreign, int Missing, ImmutableArray<string> MissingFlows);

@@ -19,7 +19,7 @@ public abstract record MeshEvent : IEvent
     }
 
     /// <summary>A node joined, or its addresses or CIDRs changed. The event replaces the node's previous entry.</summary>
-    /// <param name="PodCidrsSequenceNr">The <c>podcidr</c> event that the CIDRs come from; an older one never replaces a newer one.</param>
+    /// <param name="PodCidrsSequenceNr">The sequence number of the allocation state that the CIDRs come from. Older CIDRs never replace newer ones.</param>
     /// <param name="Addresses">The node's addresses other than its VTEPs, sorted, which policies can match; null if there are none.</param>
     public sealed record VtepJoined(NodeName Node, [property: Redact(Sensitive.Uid)] string NodeUid, ImmutableArray<IpAddress> Vteps,
         ImmutableArray<Cidr> PodCidrs, long PodCidrsSequenceNr,

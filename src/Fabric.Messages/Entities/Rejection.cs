@@ -10,7 +10,7 @@ public sealed record Rejection(RejectionCode Code, string Message)
 /// <summary>The machine-readable reason for a rejection.</summary>
 public enum RejectionCode
 {
-    // An attachment.
+    // Attaching or detaching a pod interface.
     AttachmentConflict,
     Detaching,
     DetachedConcurrently,

@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.Node.Checks;
 
-/// <summary>The connections whose verdicts a dry run compares: those supplied by features, and samples to and from each local pod.</summary>
+/// <summary>The connections whose verdicts an upgrade dry run compares: those supplied by features, and samples to and from each local pod.</summary>
 internal static class DryRunPackets
 {
     private static readonly IpAddress[] s_external = [IpAddress.Parse("198.51.100.1"), IpAddress.Parse("2001:db8::1")];
@@ -19,6 +19,7 @@ internal static class DryRunPackets
     private static IEnumerable<PacketQuery> SamplesForFamily(NodeState state, IpAddress[] pods)
     {
         var isV6 = pods[0].IsV6;
+        // In a pod CIDR, address 2 is the host's, and address 3 is the first that a pod can get.
         IpAddress[] remote = [.. state.Tunnels.Values.SelectMany(t => t.PodCidrs).Where(c => c.IsV6 == isV6 && c.Size > 3).Select(c => c.At(3))];
         IpAddress[] host = [.. (state.Bridge.Configured?.PodCidrs ?? []).Where(c => c.IsV6 == isV6).Select(c => c.At(2))];
         foreach (var (i, pod) in pods.Index())

@@ -21,7 +21,7 @@ internal sealed class ConflistReconciler(string path, string? binDir, string soc
 
     public bool HasIptables { get; init; }
 
-    /// <summary>The edits that the last result of <see cref="ComputeUpdateAsync"/> reverts.</summary>
+    /// <summary>The external edits to the file that the last result of <see cref="ComputeUpdateAsync"/> reverts.</summary>
     public ImmutableArray<string> RevertedEdits { get; private set; } = [];
 
     /// <summary>Whether that result replaces a file that is not a valid list.</summary>

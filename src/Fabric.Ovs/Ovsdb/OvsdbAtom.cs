@@ -34,7 +34,7 @@ public readonly struct OvsdbAtom : IEquatable<OvsdbAtom>, IComparable<OvsdbAtom>
     public static OvsdbAtom Real(double value)
     {
         if (!double.IsFinite(value))
-            throw new ArgumentException("OVSDB reals are finite.", nameof(value));
+            throw new ArgumentException("OVSDB reals must be finite.", nameof(value));
         // Negative zero equals zero in OVSDB, so it must have the same bits here.
         return new(OvsdbAtomKind.Real, bits: BitConverter.DoubleToInt64Bits(value == 0 ? 0 : value));
     }

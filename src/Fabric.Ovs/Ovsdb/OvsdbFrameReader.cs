@@ -30,7 +30,7 @@ internal sealed class OvsdbFrameReader(long maxFrameBytes)
                 if (reader.TokenType is JsonTokenType.StartObject)
                     continue;
                 if (reader.TokenType is not JsonTokenType.EndObject)
-                    throw new FormatException($"A message begins with {reader.TokenType}.");
+                    throw new FormatException($"A message begins with {reader.TokenType}, but must be a JSON object.");
 
                 var length = _scanned + reader.BytesConsumed;
                 var whole = new Utf8JsonReader(buffer.Slice(0, length), isFinalBlock: true, default);

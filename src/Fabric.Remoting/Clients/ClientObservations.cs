@@ -3,13 +3,13 @@ using Fabric.Actors;
 
 namespace Fabric.Remoting;
 
-/// <summary>This agent's view of the cluster's clients, including itself if it is one. Any thread may read it.</summary>
+/// <summary>Tracks the agents, possibly this one, that connect to the Akka cluster as clients without joining it. Any thread may read it.</summary>
 internal sealed class ClientObservations(ChangeSignal changed)
 {
     private volatile ImmutableHashSet<string> _connectedNodes = [];
     private volatile bool _isConnected;
 
-    /// <summary>The nodes whose agents are connected to any member; known only to members with the control role.</summary>
+    /// <summary>The nodes whose agents are connected to any member; known only to control members (those that may run the singletons).</summary>
     public ImmutableHashSet<string> ConnectedNodes
     {
         get => _connectedNodes;

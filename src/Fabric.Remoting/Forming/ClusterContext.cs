@@ -22,7 +22,7 @@ internal sealed class ClusterContext(AgentClusterOptions options, IClusterStore 
 
     public MemberSlotSelector Slots { get; } = new(options.MemberSlots, options.ControlSlots);
 
-    /// <summary>This agent's slot record while it has no actor system.</summary>
+    /// <summary>What this agent stores in its member slot (its lease to join the Akka cluster) while it has no actor system.</summary>
     public SlotRecord IdleSlotRecord { get; } = new(options.Node, Guid.NewGuid().ToString("N"));
 
     public MemberObservations Observations { get; } = new(time);

@@ -89,7 +89,7 @@ public sealed class AddressFlows(ImmutableArray<IpAddress> sources, Func<IpAddre
     private static Match[] MatchExisting(IpAddress source, IpAddress target) =>
         [MatchPair(s_established, source, target), MatchPair(s_new, source, target).NwProto(PortRange.Tcp).TcpFlags(0, Syn)];
 
-    /// <summary>Matches a connection's packets in both directions. The rule's clause for the pod matches the network.</summary>
+    /// <summary>Matches a connection's packets in both directions. The network is checked by another clause of the conjunction, the pod's.</summary>
     private static Match MatchPair(Match state, IpAddress source, IpAddress target) => source.IsV6
         ? state.Ipv6().CtIpv6Src(source.ToIPAddress()).CtIpv6Dst(target.ToIPAddress())
         : state.Ip().CtNwSrc(source.ToIPAddress()).CtNwDst(target.ToIPAddress());

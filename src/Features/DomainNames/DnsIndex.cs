@@ -4,7 +4,7 @@ using Fabric.Policy;
 
 namespace Fabric.DomainNames;
 
-/// <summary>Finds answers by the pod's name and address, which flow records still know after the pod is gone.</summary>
+/// <summary>Finds DNS answers by the pod's name and address, which flow records still know after the pod is gone.</summary>
 public sealed class DnsIndex(DnsState state, NodeState node)
 {
     private readonly ILookup<string, AttachmentId> _pods = state.Pods.ToLookup(pod => pod.Value.Pod, pod => pod.Key, StringComparer.Ordinal);

@@ -72,7 +72,7 @@ internal sealed partial class JournalWriter
         upsert.Bind(1, "compacted_at").Bind(2, now.ToUnixTimeMilliseconds()).Run();
     });
 
-    /// <summary>Drops texts unless an append has included them again since compaction selected them.</summary>
+    /// <summary>Drops interned strings, such as flow texts, unless an append has included them again since compaction selected them.</summary>
     public int DropTexts(IReadOnlyCollection<long> ids, long before)
     {
         var dropped = 0;
@@ -112,7 +112,7 @@ internal sealed partial class JournalWriter
         RaiseMeta("dropped_through", orderings.Max());
     }
 
-    // Stores a head without events. Every stream with a snapshot has a head, so a missing head shows that the file is damaged.
+    // Stores an empty head (the row with a stream's last sequence number). Every stream with a snapshot has one, so a missing head means damage.
     private void MarkAsProjection(string stream, long pid)
     {
         var noCommit = new CommitId("", 0, 0);

@@ -6,8 +6,8 @@ using Fabric.Messages;
 
 namespace Fabric.Cluster;
 
-/// <summary>The objects that a journal refers to: segments with earlier commits, and pieces of snapshots.</summary>
-/// <remarks>Each records the journal version that it was written for, and has a digest of its content in its name.</remarks>
+/// <summary>Stores the parts of an event stream that don't fit in its main Kubernetes object (the journal): older commits and snapshot chunks.</summary>
+/// <remarks>Older commits are grouped in segments. Each part records the journal version that it was written for, and has its digest in its name.</remarks>
 internal sealed class JournalPartStore(IKubernetesApi api, JournalNames names)
 {
     private const int PartsPerPage = 20;

@@ -6,8 +6,10 @@ namespace Fabric.Archive;
 
 /// <summary>Describes a segment, a file with up to an hour of a node's history. Its JSON is a storage format (docs/reference/archive-format.md).</summary>
 /// <param name="Journals">Each journal's position at the end of the segment.</param>
-/// <param name="InitialTerms">The <see cref="IndexTerms"/> of the state at its start, if it is self-contained.</param>
-/// <param name="AddedTerms">The <see cref="IndexTerms"/> of its events.</param>
+/// <param name="InitialTerms">
+/// Search terms (<see cref="IndexTerms"/>) for the pods and addresses at its start, if it is readable without earlier segments.
+/// </param>
+/// <param name="AddedTerms">Search terms for the pods and addresses in its events.</param>
 /// <param name="Unreadable">The names of the node's files that were damaged.</param>
 public sealed record SegmentHeader(SegmentId Id, NodeIdentity Identity, ImmutableArray<JournalPosition> Journals, bool HasFlowRecords,
     [property: JsonPropertyName("present")] ImmutableArray<string> InitialTerms, [property: JsonPropertyName("added")] ImmutableArray<string> AddedTerms,

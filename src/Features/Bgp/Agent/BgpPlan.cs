@@ -8,7 +8,7 @@ namespace Fabric.Bgp.Agent;
 
 /// <summary>The inputs of a node's BGP configuration. They are immutable, so equal inputs need no new plan.</summary>
 /// <param name="Subnets">The subnets of the node's underlay addresses.</param>
-/// <param name="Pools">The pools, and their addresses that are in use; null if not read yet, which is allowed only if no advertisement names a pool.</param>
+/// <param name="Pools">The virtual IP pools and their allocations; null if not read yet, which is allowed only if no advertisement names a pool.</param>
 /// <param name="UnavailableReason">Why the node should get no traffic for virtual IPs; null if it may.</param>
 internal sealed record BgpInputs(NodeObject Node, BridgeEvent.BridgeConfigured Bridge, ImmutableArray<Cidr> Subnets, bool HasPodCidrs, BgpObjectSet Objects,
     ServiceAddresses Services, IEgressIpState? EgressIps, ClusterAddresses.State? Pools, string? UnavailableReason, ImmutableArray<HostAddress> HostAddresses)

@@ -4,7 +4,7 @@ using Fabric.History;
 
 namespace Fabric.Diagnosis;
 
-/// <summary>The reason why one <see cref="ClientRoute"/> failed during a period.</summary>
+/// <summary>The reason why one client's connections to a destination (a <see cref="ClientRoute"/>) failed during a period.</summary>
 /// <param name="Reason">Completes the sentence "A can't reach B: …". Findings with the same reason form one incident.</param>
 /// <param name="Leg">The affected target; null if all targets are affected.</param>
 internal sealed record Finding(Cause Cause, string Reason, Period Period, Leg? Leg = null)

@@ -21,7 +21,7 @@ internal sealed class WhyQuery
 
     /// <param name="until">Null: the journals' end.</param>
     /// <param name="progress">Gets the time up to which the journals are read.</param>
-    /// <exception cref="CommandException">An event's number was given for several journals.</exception>
+    /// <exception cref="CommandException">A bound is an event number, which is ambiguous with several journals.</exception>
     /// <exception cref="HistoryException">The journals don't cover that time.</exception>
     public static async Task<WhyQuery> RunAsync(JournalSet journals, PacketQuery packet, EventBound since, EventBound? until,
         CancellationToken cancellationToken, Action<DateTimeOffset>? progress = null)

@@ -8,7 +8,7 @@ using Fabric.Messages;
 
 namespace Fabric.Diagnosis;
 
-/// <summary>Reads the evidence for <c>fabric why</c> from the running agents and the history server, through one admin socket.</summary>
+/// <summary>Reads pods, connection attempts, faults and Services for <c>fabric why</c> from agents and the history server, via one admin socket.</summary>
 /// <param name="localJournals">Journals that need not be fetched.</param>
 internal sealed class AgentEvidence(AgentClient agent, ClusterHistory history, IEnumerable<KnownNode> departed,
     IReadOnlyDictionary<NodeName, string> localJournals, EvidenceQuery range, CancellationToken cancellationToken)

@@ -4,7 +4,7 @@ using Fabric.Ovs.OpenFlow;
 
 namespace Fabric.DomainNames.Agent;
 
-/// <summary>Counts the answers that never reach the agent. Open vSwitch does not report them, so it compares each pod's meter with what arrived.</summary>
+/// <summary>Counts DNS answers that never reach the agent. Open vSwitch does not report them, so it compares each pod's meter with what arrived.</summary>
 /// <param name="onLoss">Called on the event loop with a pod's port and the number of packets.</param>
 internal sealed class LossMonitor(Action<uint, DnsLoss, long> onLoss, TimeProvider time)
 {

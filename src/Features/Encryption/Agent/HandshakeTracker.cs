@@ -10,7 +10,7 @@ internal sealed class HandshakeTracker(TimeProvider time)
     private Dictionary<SessionKeys, ObservedHandshake>? _observations;
 
     /// <summary>Handshakes from before this agent's start count as recent if they are after this time; if null, none do.</summary>
-    /// <remarks>The next handshake may be minutes away, and the peer would begin strict mode while this node still sends plaintext.</remarks>
+    /// <remarks>Waiting for the next handshake could take minutes, and the peer would start dropping plaintext while this node still sends it.</remarks>
     public DateTimeOffset? TrustedAfter { get; set; }
 
     public void Observe(WireGuardStatus status)

@@ -13,10 +13,10 @@ public readonly record struct PublicKey : ITextValue<PublicKey>
     private readonly string _text;
 
     public PublicKey(ReadOnlySpan<byte> bytes) => _text = bytes.Length == Bytes
-        ? Convert.ToBase64String(bytes) : throw new ArgumentException($"a public key has {Bytes} bytes, not {bytes.Length}", nameof(bytes));
+        ? Convert.ToBase64String(bytes) : throw new ArgumentException($"a public key must have {Bytes} bytes, not {bytes.Length}", nameof(bytes));
 
     public static PublicKey Parse(ReadOnlySpan<char> s, IFormatProvider? provider = null) =>
-        TryParse(s, provider, out var key) ? key : throw new FormatException($"a public key is {Bytes} bytes in Base64");
+        TryParse(s, provider, out var key) ? key : throw new FormatException($"a public key must be {Bytes} bytes in Base64");
 
     public static bool TryParse(ReadOnlySpan<char> s, IFormatProvider? provider, out PublicKey result)
     {

@@ -5,12 +5,12 @@ using Fabric.Services;
 
 namespace Fabric.FlowRecords.Agent;
 
-/// <summary>Aggregates the datapath's reports until they are resolved to names. Its size is bounded under any traffic. One thread at a time.</summary>
+/// <summary>Sums connection counts by address until the addresses are resolved to names. Its size is bounded under any traffic. Not thread-safe.</summary>
 internal sealed class ConnectionSums(NodeName node, TimeProvider time)
 {
     public const int MaxKeys = 16_384;
 
-    /// <summary>The limit per minute. Further addresses are summed as one, so that an external flood can't displace the cluster's own flows.</summary>
+    /// <summary>Distinct addresses per minute. Further ones count as 0.0.0.0 or ::, so that a flood can't displace the cluster's own flows.</summary>
     public const int MaxExternalAddresses = 1024;
 
     private readonly HashSet<IpAddress> _external = [];
@@ -18,7 +18,7 @@ internal sealed class ConnectionSums(NodeName node, TimeProvider time)
     private Dictionary<ConnectionKey, ConnectionSum> _sums = [];
     private long _minute;
 
-    /// <summary>The default network's zone. The addresses of virtual networks are never external.</summary>
+    /// <summary>The default network's conntrack zone. The addresses of virtual networks are never external.</summary>
     public int DefaultZone { get; set; }
 
     /// <summary>The pod and Service CIDRs.</summary>

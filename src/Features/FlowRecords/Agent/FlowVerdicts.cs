@@ -5,7 +5,7 @@ using Fabric.Policy;
 
 namespace Fabric.FlowRecords.Agent;
 
-/// <summary>Names the rule for a connection at one of this node's pods, by the evaluation that <c>explain drop</c> uses. One thread at a time.</summary>
+/// <summary>Finds the policy rule that allowed or denied a local pod's connection, as <c>explain drop</c> does. Not thread-safe.</summary>
 internal sealed class FlowVerdicts
 {
     private static readonly TrafficDecision s_unexplained = new(TrafficVerdict.Denied, "dropped by a policy; fabric why names it");
@@ -26,7 +26,7 @@ internal sealed class FlowVerdicts
         (_services, _audited) = (new ServiceEvaluator(_evaluator, state.Bridge.Configured), audited);
     }
 
-    /// <summary>Names the target of a flow from one of this node's pods. Of an address's names, one that the pod's rules allow comes first.</summary>
+    /// <summary>Adds the target's domain names from the source pod's DNS answers. A name that the pod's rules allow comes first.</summary>
     public TrafficFlow WithDomain(TrafficFlow flow)
     {
         if (_dns.State.Pods.IsEmpty)
@@ -39,7 +39,7 @@ internal sealed class FlowVerdicts
         return flow.WithDomainNames(first, answers.Where(a => a != first && a.Status == answers[0].Status));
     }
 
-    /// <summary>The decision for a connection that passed. It outlives its DNS answer, so expired answers count too.</summary>
+    /// <summary>The decision for a connection that passed. A connection can outlive its DNS answer, so expired answers count too.</summary>
     /// <returns>Null if no policy selects the pod in this direction.</returns>
     public TrafficDecision? DecideAllowed(TrafficEnd pod, NetworkName? network, PolicyDirection direction, ConnectionTuple connection) =>
         Evaluate(pod, network, direction, connection, c => TrustedAnswers(pod, c.Target).SelectMany(answer => answer.Names));

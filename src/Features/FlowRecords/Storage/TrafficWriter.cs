@@ -109,6 +109,7 @@ public sealed class TrafficWriter : IDisposable
             InsertNote(DenialsKind, record.First, record.Last, counts.Connections);
     }
 
+    /// <summary>Adds to a note: a per-minute count of denied connections, or of one kind of recording loss.</summary>
     private void InsertNote(int kind, DateTimeOffset first, DateTimeOffset last, long count) => _note.Bind(1, Floor(last.ToUnixTimeSeconds(), Minute))
         .Bind(2, kind).Bind(3, first.ToUnixTimeMilliseconds()).Bind(4, last.ToUnixTimeMilliseconds()).Bind(5, count).Run();
 

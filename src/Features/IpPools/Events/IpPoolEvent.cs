@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.IpPools;
 
-/// <summary>The stream <c>ip-pools/CLUSTER</c>: the pools, the nodes' blocks and the claims. A claim's key is NAMESPACE/NAME.</summary>
+/// <summary>The stream <c>ip-pools/CLUSTER</c>: PodIPPools, the nodes' address blocks and PodIPClaims. A claim's key is NAMESPACE/NAME.</summary>
 public abstract record IpPoolEvent : IEvent
 {
     private IpPoolEvent()

@@ -2,9 +2,9 @@ using System.Collections.Immutable;
 
 namespace Fabric.Policy.Agent;
 
-/// <summary>Splits a large change into several events, so that none blocks the journal and its readers for long. Pure.</summary>
+/// <summary>Splits a large policy change into several events, so that none blocks the journal and its readers for long. Pure.</summary>
 /// <remarks>
-/// Sets come before the rules that name them, rules come before the pods that they apply to, and unused items are removed last. As a result, no
+/// Address sets come before the rules that use them, rules come before the pods that they apply to, and unused items are removed last. As a result, no
 /// intermediate state allows traffic that both the old and the new state forbid.
 /// </remarks>
 internal static class PolicyChangeSplitter

@@ -100,9 +100,9 @@ public sealed class PolicyRoutes(EventLoop loop, NodeReader reader, IPolicyDryRu
     {
         var max = int.MaxValue;
         if (request.Query["most"] is [{ } number] && !int.TryParse(number, NumberStyles.None, CultureInfo.InvariantCulture, out max))
-            throw new AdminException(400, "most must be a whole number", "most", number);
+            throw new AdminException(400, "'most' must be a whole number", "most", number);
         var scopes = request.Query["of"].OfType<string>().Select(text => ParseScope(text)
-            ?? throw new AdminException(400, "of must be a selector of pods, as 'pods app=db in namespace shop'", "of", text)).ToImmutableArray();
+            ?? throw new AdminException(400, "'of' must be a selector of pods, as 'pods app=db in namespace shop'", "of", text)).ToImmutableArray();
         var connections = Connections ?? throw new AdminException(503, DisabledMessage);
         await request.WriteAsync(await connections.ReadLocalAsync(scopes, max, request.Aborted), PolicyResultJson.Default.ConnectionsResult);
     }

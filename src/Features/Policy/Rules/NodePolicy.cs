@@ -13,7 +13,7 @@ internal sealed class NodePolicy(PolicyDefinition definition, IReadOnlyDictionar
 
     public PolicyDefinition Definition => definition;
 
-    /// <summary>The number of order slots that its ingress rules use, including rules that match nothing.</summary>
+    /// <summary>The number of positions that its ingress rules take in the evaluation order, including rules that match nothing.</summary>
     public int IngressSlots { get; } = SlotsOf(definition, PolicyDirection.Ingress);
 
     /// <inheritdoc cref="IngressSlots"/>
@@ -36,7 +36,7 @@ internal sealed class NodePolicy(PolicyDefinition definition, IReadOnlyDictionar
         }
     }
 
-    /// <summary>Sets the order of a ClusterNetworkPolicy's first rules. The rules of other policies have no order, because they are additive.</summary>
+    /// <summary>Sets where a ClusterNetworkPolicy's rules start in the evaluation order. Other policies are additive, so they have no order.</summary>
     /// <returns>Whether a compiled rule moved.</returns>
     public bool SetFirstOrders(int firstIngress, int firstEgress)
     {

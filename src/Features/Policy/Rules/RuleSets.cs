@@ -50,7 +50,7 @@ internal sealed class RuleSets
         ComputeMembers(set);
     }
 
-    /// <summary>Sets the cluster's nodes, which some sets contain under addresses other than the nodes' own.</summary>
+    /// <summary>Updates the cluster's nodes. A set that matches a node may also need its addresses on the pod network, such as its gateway.</summary>
     public void SetNodes(ImmutableArray<PeerNode> nodes)
     {
         _nodes = nodes;

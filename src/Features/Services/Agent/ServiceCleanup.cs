@@ -7,7 +7,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.Services.Agent;
 
-/// <summary>Replaces <see cref="ServiceFollower"/> when Services are off, and records that in the journal left by an earlier agent.</summary>
+/// <summary>Replaces <see cref="ServiceFollower"/> when the Service proxy is off, and records that in any journal left by an earlier agent.</summary>
 internal sealed class ServiceCleanup(StateDirectory directory, NodeOptions options, NodeProjection projection, EntityHost host, TimeProvider time,
     ILogger<ServiceCleanup> log)
     : IAgentPart

@@ -8,7 +8,7 @@ using Fabric.Messages;
 
 namespace Fabric.VirtualIps;
 
-/// <summary>Assigns each allocated address to one eligible, healthy node. If there is no such node, the address is unassigned.</summary>
+/// <summary>Assigns each allocated virtual IP to one eligible, healthy node. If there is no such node, the address is unassigned.</summary>
 /// <remarks>
 /// The leader supplies the addresses and nodes. A failure is reported by the first node that detects it, the failed node or another, so that failover need not
 /// wait for a new leader. An address moves only if it must, because that breaks its connections.
@@ -47,7 +47,7 @@ public sealed partial class AddressAssignments : IReplicatedEntity<AddressAssign
         public sealed record Sync(
             ImmutableSortedDictionary<IpAddress, ImmutableArray<NodeName>?> Candidates, ImmutableSortedDictionary<NodeName, string?> Nodes) : Command
         {
-            /// <summary>An address that is missing here keeps its binding.</summary>
+            /// <summary>An address that is missing here keeps its binding (the interfaces and ports that its node configures).</summary>
             public ImmutableDictionary<IpAddress, Details> Details { get; init; } = ImmutableDictionary<IpAddress, Details>.Empty;
         }
 

@@ -49,7 +49,7 @@ public sealed class ProviderNetworks : IAgentPart
         UplinkPorts ports, TimeProvider time, ILogger<ProviderNetworks> log)
     {
         (_ownNode, _node, _projection, _host, _reconciler, _ports, _time, _log) = (ownNode, node, projection, host, reconciler, ports, time, log);
-        // The node that runs the singletons reports failures for all nodes, and a cluster that never had the plugin lacks the CRD.
+        // No logger: the leader reports watch failures for all nodes, and a cluster that never had ovn4nfv lacks the CRD.
         _objects =
             new Informer<Ovn4nfvObject, Ovn4nfvObject>(api, s_kind.Resource, ObjectQuery.All, o => o, time, NullLogger.Instance) { ListsFromCache = true };
         _warnings = new Ovn4nfvWarnings(api, s_kind, node, time);

@@ -7,7 +7,7 @@ namespace Fabric.DomainNames.Agent;
 
 /// <summary>A pod on the default network whose DNS answers the agent reads.</summary>
 /// <param name="Pod">NAMESPACE/NAME.</param>
-/// <param name="HoldsAnswers">Whether it has rules with domain names, so that each answer waits for its flows.</param>
+/// <param name="HoldsAnswers">Whether it has rules with domain names, so that each answer is held back until its flows are installed.</param>
 internal sealed record WatchedPod(AttachmentId Attachment, string Pod, uint Port, int MtuBytes, ImmutableArray<IpAddress> Addresses, bool HoldsAnswers)
 {
     /// <param name="recordsAll">Whether pods without domain rules are watched too.</param>

@@ -1,6 +1,6 @@
 namespace Fabric.DomainNames.Agent;
 
-/// <summary>A token bucket for one pod's new addresses. Times are on the monotonic clock.</summary>
+/// <summary>A token bucket that limits the new addresses learned from one pod's DNS answers. Times are on the monotonic clock.</summary>
 /// <remarks>
 /// Each new address costs a flow change, and Open vSwitch makes those on the thread that sends all pods' answers to the agent. A meter can't limit them,
 /// because one packet may have a thousand addresses.

@@ -28,7 +28,7 @@ public sealed class EgressClaimSource(LeaderTerm term, IKubernetesApi api, ILogg
     public Task RunAsync(ChangeSignal changed, CancellationToken cancellationToken) =>
         TaskGroup.RunAsync(token => [_objects.RunAsync(token), _objects.Changed.ForwardAsync(changed, token)], cancellationToken);
 
-    /// <summary>Updates the stream before the addresses change, so that the pods of a deleted object are not cut off.</summary>
+    /// <summary>Publishes the pod selectors before IPs are allocated or released, so that the pods of a deleted EgressAddress are not cut off.</summary>
     public async Task<TimeSpan?> PrepareAsync(ImmutableArray<AddressClaim> claims, Dictionary<string, string> refusals, CancellationToken cancellationToken)
     {
         var claimsByUid = claims.OfType<EgressClaim>().ToDictionary(o => o.Ref.Uid, StringComparer.Ordinal);
@@ -46,7 +46,7 @@ public sealed class EgressClaimSource(LeaderTerm term, IKubernetesApi api, ILogg
         ImmutableArray<Vni> usedVnis = [.. term.Settings.Meshes.Select(m => m.Vni), .. networks.Select(n => n.Vni)];
         foreach (var claim in claimsByUid.Values.OrderBy(s => s.Ref.Name, StringComparer.Ordinal))
         {
-            // An object whose spec can't be read keeps the pods that it had.
+            // An object whose spec can't be read keeps its previous pod selector.
             if (claim.Pods is not { } pods)
                 continue;
             var set = new Egresses.Command.Set(claim.Ref.Name, claim.Ref.Uid, pods, usedVnis);

@@ -4,7 +4,7 @@ using Fabric.Entities;
 
 namespace Fabric.IpPools.Agent;
 
-/// <summary>The tunnel flows for the peers' blocks and fixed addresses: two for each.</summary>
+/// <summary>Builds an inbound and an outbound tunnel flow for each PodIPPool block and fixed pod address on another node.</summary>
 internal sealed class PoolFlowSource : IFlowSource
 {
     private NetworkParameters? _network;

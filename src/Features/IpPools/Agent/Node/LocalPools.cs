@@ -19,7 +19,7 @@ internal sealed class LocalPools(
 
     private readonly KeyedLock<string> _locks = new();
 
-    /// <summary>The blocks and claimed addresses that this node assigns.</summary>
+    /// <summary>The address blocks, and the fixed addresses of PodIPClaims, that this node may assign to pods.</summary>
     public IEnumerable<(string Pool, PoolBlock Block)> All =>
         from pool in projection.State.Pools
         from block in pool.Value.ExtraBlocks

@@ -15,7 +15,7 @@ public readonly record struct DroppedPacket(
 {
     private const int EthernetHeaderBytes = 14;
 
-    /// <summary>Limits all copies for flow records together.</summary>
+    /// <summary>The rate limit shared by all packets that are copied to the agent for flow records.</summary>
     public static Meter CopyMeter => PolicyFlows.RecordMeter;
 
     /// <returns>Null if the packet comes from a table without policy flows.</returns>

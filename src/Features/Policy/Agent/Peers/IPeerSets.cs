@@ -12,7 +12,7 @@ internal interface IPeerSets
     /// </summary>
     Action<PeerSelector, string?>? Changed { get; set; }
 
-    /// <summary>Follows exactly these selectors from now on.</summary>
+    /// <summary>Replaces the set of selectors whose members are kept up to date (followed).</summary>
     void Follow(ImmutableSortedSet<PeerSelector> selectors);
 
     /// <summary>The members of a followed selector; null while they are not known.</summary>

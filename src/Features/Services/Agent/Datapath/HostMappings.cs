@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.Services.Agent;
 
-/// <summary>The addresses and ports outside the Service CIDRs that the host forwards to the bridge. Only host-network endpoints affect them.</summary>
+/// <summary>The addresses and ports outside the Service CIDRs that the host forwards to the bridge. Pod-network endpoints are never listed.</summary>
 /// <remarks>
 /// A host-network endpoint must see the source addresses of external clients if its Service requires that. Its replies bypass the bridge, so their requests
 /// bypass it too. Not thread-safe; lives on the event loop.

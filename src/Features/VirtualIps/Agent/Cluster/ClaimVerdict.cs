@@ -3,7 +3,7 @@ using Fabric.Messages;
 
 namespace Fabric.VirtualIps.Agent;
 
-/// <summary>Decides which addresses a Service or another claim should have, and what its status should contain.</summary>
+/// <summary>Decides the virtual IPs and the status of a claim: an object that requests such IPs, like a Service or an EgressAddress.</summary>
 /// <remarks>
 /// For a Service without a load balancer class, the status shows which load balancer serves it. If it has an address that is neither allocated to the Service
 /// nor in a matching pool, another load balancer has written it, and Fabric leaves the Service alone.
