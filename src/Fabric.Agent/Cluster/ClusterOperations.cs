@@ -89,8 +89,8 @@ public sealed partial class ClusterOperations(
     }
 
     /// <summary>
-    /// Refreshes the membership before a decision on another stream, because the members limit which events may be written there. A follower may not have seen
-    /// a new member yet.
+    /// Rereads the membership before a command to another entity, which may write only event formats that every member's release can read.
+    /// This node's cached membership may lack a member that has just joined.
     /// </summary>
     /// <returns>Why the membership can't be read, or null. An agent too old for the newest events uses its last known members.</returns>
     private static async Task<AskResult?> RefreshMembersAsync(ClusterEntities entities, CancellationToken cancellationToken) =>

@@ -34,7 +34,7 @@ public sealed class MeshFollower(NodeParameters node, IEntityHost host, NodeProj
 
     /// <summary>
     /// Whether the mesh has been read and this node's journal has all its tunnels. Only then do their flows survive a reconcile pass. The journal gets the
-    /// tunnels some events after the mesh was read.
+    /// tunnels asynchronously, so it lags behind the mesh.
     /// </summary>
     public bool IsApplied => State is { } state && !PendingChanges(state).Any();
 
@@ -114,7 +114,7 @@ public sealed class MeshFollower(NodeParameters node, IEntityHost host, NodeProj
         ? MemberTunnels(projection.State.Tunnels)
         : projection.State.NetworkTunnels.Values.Where(t => t.Network == joined.Network).ToImmutableSortedDictionary(t => t.Peer, t => t);
 
-    /// <summary>The tunnels to mesh members. Tunnels with a key of their own lead to peers outside the mesh, and are not managed here.</summary>
+    /// <summary>The tunnels to mesh members. Those with an explicit tunnel key lead to another CNI plugin's nodes, and are not managed here.</summary>
     private static ImmutableSortedDictionary<NodeName, TunnelEvent.TunnelOpened> MemberTunnels(
         ImmutableSortedDictionary<NodeName, TunnelEvent.TunnelOpened> tunnels) =>
         tunnels.RemoveRange(tunnels.Where(t => t.Value.Key is not null).Select(t => t.Key));

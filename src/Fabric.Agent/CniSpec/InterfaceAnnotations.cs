@@ -3,7 +3,7 @@ namespace Fabric.Agent.CniSpec;
 /// <summary>A pod's annotations about secondary interfaces, as text that is not validated yet.</summary>
 /// <param name="Key">The annotation that applies: of those on the pod, the one in the newest ovn4nfv format.</param>
 /// <param name="Text">Null if the pod has only routes.</param>
-/// <param name="Routes"><see cref="RoutesKey"/></param>
+/// <param name="Routes">The value of the annotation <see cref="RoutesKey"/>; null if it is missing.</param>
 public sealed record InterfaceAnnotations(string Key, string? Text, string? Routes)
 {
     /// <summary>The key of OPNFV's plugin and of Nodus.</summary>

@@ -63,7 +63,7 @@ public sealed record AgentStatus(
     /// <summary>The actors that accept no commands.</summary>
     public IEnumerable<EntityStatus> ActorsStopped => Actors.Where(a => a.StopReason is not null);
 
-    /// <summary>The data that is also available for past moments. Responses about both the present and the past are built from it.</summary>
+    /// <summary>The part of the status that the journal can also rebuild for a past time, so that live and historical queries share their code.</summary>
     public TimestampedState CurrentState => new(At, Identity.Node, State);
 
     /// <summary>Adds problems to <see cref="Conditions"/>; null entries are skipped.</summary>

@@ -10,7 +10,7 @@ public interface IMetricSource
     Task CollectAsync(NodeMetrics metrics, AgentStatus status, CancellationToken cancellationToken);
 }
 
-/// <summary>The agent's Prometheus registry, and the events that every agent counts. Any thread.</summary>
+/// <summary>The agent's Prometheus registry, and the events that every agent counts. Thread-safe.</summary>
 /// <remarks>Registered only with <c>--metrics-address</c>. A metric is created by its first use, so the start does not wait for the library.</remarks>
 public sealed class NodeMetrics(string version)
 {

@@ -17,7 +17,7 @@ internal sealed class NodeChecks(CheckRun run, AgentChecks agents, SizingChecks 
                 .Select(result => result with { Node = node.Name }))];
         results.AddRange(await new ControlPathChecks(run).RunAsync(
             [.. nodes.Zip(pods, (node, pod) => new ControlHost(node.Name, pod, agents.AddressOf(node.Name))).Where(host => host.Pod.Fault is null)]));
-        // The ports are already in use by an agent, or by the plugin that is being migrated from.
+        // The underlay check needs the tunnel ports. Skip it where an agent, or the plugin that is being migrated from, already uses them.
         if (run.Installation.Options.Any(o => o is { Key: "flannel-peers" or "k-vswitch-peers" } && o.Value.Equals("on", StringComparison.OrdinalIgnoreCase)))
             return results;
         var withoutAgent = nodes.Index().Where(n => n.Item.AgentPod is null && reports[n.Index].Underlay is not null);

@@ -12,7 +12,7 @@ internal sealed class ProbeClient(string token, TimeSpan timeout)
 {
     private const string NoReply = "no reply";
 
-    // linux/in.h and linux/in6.h. PROBE sets "don't fragment", and ignores a path MTU that the kernel has learned.
+    // linux/in.h and linux/in6.h. IP_PMTUDISC_PROBE sets "don't fragment", and ignores a path MTU that the kernel has learned.
     private const int IpMtuDiscover = 10, Ipv6MtuDiscover = 23, MtuDiscoverProbe = 3, IpMtu = 14, Ipv6Mtu = 24;
 
     /// <summary>How many sizes one round of the search for the path MTU tries at once.</summary>

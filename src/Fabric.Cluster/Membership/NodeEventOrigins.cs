@@ -5,7 +5,7 @@ namespace Fabric.Cluster;
 
 /// <summary>Names the causes of the cluster's events about a node: the node's last membership event, and its Node object.</summary>
 /// <param name="members">Returns the membership before the event.</param>
-/// <remarks>The reader of the membership stream passes each event to it. A member that was loaded only from a snapshot has no known cause.</remarks>
+/// <remarks>Every membership event must be passed to <c>OnEvent</c>. Events about a member known only from a snapshot get no cause.</remarks>
 public sealed class NodeEventOrigins(Func<Membership.State> members) : IEventOrigins
 {
     // At this limit the whole cache is cleared, because it does not track which nodes have left. Later events then merely lack their cause.

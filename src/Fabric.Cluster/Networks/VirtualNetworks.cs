@@ -9,7 +9,7 @@ namespace Fabric.Cluster;
 
 /// <summary>
 /// The cluster's virtual networks. Each has its own VNI. Within a network, each block belongs to one node, and a claimed address is unique, not reserved,
-/// and outside other nodes' blocks.
+/// and outside other nodes' blocks. A block is a part of a subnet from which one node assigns pod addresses.
 /// </summary>
 /// <remarks>
 /// Operators, nodes and the leader all write this stream, serialized by compare-and-set (docs/decisions/0013-virtual-networks.md). A node keeps its
@@ -74,7 +74,7 @@ public sealed class VirtualNetworks : IReplicatedEntity<VirtualNetworks.State>
         /// <summary>Ends the quarantines that have elapsed by the leader's clock. Blocks that were assigned or released again since then are skipped.</summary>
         public sealed record EndQuarantine(ImmutableSortedDictionary<QuarantinedBlock, BlockRelease> Expired) : Command;
 
-        /// <summary>Forgets a deleted network, because its mesh is empty.</summary>
+        /// <summary>Forgets a deleted network, once no node is left in its tunnel mesh.</summary>
         public sealed record Purge(DeletedNetwork Network) : Command;
     }
 
@@ -149,7 +149,7 @@ public sealed class VirtualNetworks : IReplicatedEntity<VirtualNetworks.State>
 
     /// <param name="LastVni">The highest automatically assigned VNI; 0 before the first.</param>
     /// <param name="ChosenVnis">All VNIs that operators ever chose.</param>
-    /// <param name="Deleted">Networks whose mesh may not be empty yet.</param>
+    /// <param name="Deleted">Deleted networks whose tunnel mesh may still have nodes.</param>
     public sealed record State(
         ImmutableSortedDictionary<NetworkName, Network> Networks,
         uint LastVni,

@@ -5,7 +5,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.Cluster;
 
-/// <summary>Holds a replica's checkpoint, and saves it in the background. Used on the event loop.</summary>
+/// <summary>Holds this node's copy (checkpoint) of a cluster stream's state, and saves it to disk in the background. Used on the event loop.</summary>
 internal sealed class CheckpointWriter<TState>(IEntity<TState> entity, PersistenceId id, ClusterReplicas cluster)
     where TState : class
 {

@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.Cluster;
 
-/// <summary>The stored remainder of a stream, split at the point where it diverges from a replica.</summary>
+/// <summary>What the cluster store still has of a stream after a data loss, split at the point where it diverges from this node's replica.</summary>
 /// <param name="Base">The state at the point of divergence, which is the base of the <see cref="StateMerge{TState}"/>.</param>
 /// <param name="Unseen">The events in <paramref name="State"/> that the replica may lack.</param>
 /// <param name="Rebuilt">An earlier rebuild that the replica has not seen.</param>

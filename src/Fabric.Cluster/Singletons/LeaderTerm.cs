@@ -7,7 +7,7 @@ namespace Fabric.Cluster;
 /// <summary>The state that the controllers share while this node is the leader, and the errors of the current reconciliation round.</summary>
 public sealed class LeaderTerm
 {
-    /// <summary>The retry delay after a failed round. If a round completes but nodes still wait, <see cref="SlowRetryAfter"/> applies.</summary>
+    /// <summary>The retry delay after a failed round. After a lasting failure, such as a rejected command, <see cref="SlowRetryAfter"/> applies.</summary>
     public static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
 
     public static readonly TimeSpan SlowRetryAfter = TimeSpan.FromSeconds(30);
@@ -37,7 +37,8 @@ public sealed class LeaderTerm
     public ClusterInterfaces Interfaces { get; set; } = new([]);
 
     /// <summary>
-    /// Set by a controller that needs the newest event format. A cluster that was never upgraded can't be rolled back, so it switches at once.
+    /// Set by a controller that needs the newest event format. A newly installed cluster then enables that format without the usual delay,
+    /// because it has no earlier release to roll back to.
     /// </summary>
     public bool NeedsNewestFormat { get; set; }
 

@@ -31,6 +31,6 @@ internal static class StoredReferences
     {
         null => null,
         [var kind, var ns, var name, var uid, var version] => new ObjectRef(kind, ns, name, uid, version),
-        _ => throw new FormatException("an object reference has five parts"),
+        _ => throw new FormatException("an object reference must have five parts: kind, namespace, name, uid and resourceVersion"),
     };
 }

@@ -33,7 +33,7 @@ public interface IHistoryArchive
 }
 
 /// <summary>The time range that a query needs.</summary>
-/// <param name="Since">Null for a query about one point in time and its causes.</param>
+/// <param name="Since">Null for a query about the state at one point in time, and the events that led to it.</param>
 /// <param name="Until">Null for up to now.</param>
 /// <param name="OnlyFile">Restricts the query to one of a node's files; null for all.</param>
 public sealed record HistoryRange(DateTimeOffset? Since, DateTimeOffset? Until = null, string? OnlyFile = null)

@@ -3,7 +3,7 @@ using Fabric.Ovs.OpenFlow;
 namespace Fabric.Datapath.Pipeline;
 
 /// <summary>
-/// The core's bits of ct_mark and ct_label. Connections outlive the agent, so this is a storage format: changing a bit's meaning requires a new
+/// The base pipeline's ct_mark and ct_label bits. Connections outlive the agent, so this is a storage format: changing a bit's meaning requires a new
 /// <see cref="Version"/>, and flushing the old connections. That also holds for the features' bits.
 /// </summary>
 public static class ConntrackLayout

@@ -6,7 +6,7 @@ using Fabric.Messages;
 
 namespace Fabric.Datapath.Reconcile;
 
-/// <summary>Adds and removes pods' ports for the <see cref="Reconciler"/>. Ports are added concurrently with its passes.</summary>
+/// <summary>Adds and removes bridge ports for pods' host-side links, for the <see cref="Reconciler"/>. Ports are added concurrently with its passes.</summary>
 /// <remarks>Lives on the event loop.</remarks>
 /// <param name="desired">Gives the newest desired state.</param>
 internal sealed class PodPorts(ISwitch ovs, Func<NodeState> desired, TimeProvider time)

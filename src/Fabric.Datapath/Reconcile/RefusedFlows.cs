@@ -26,7 +26,7 @@ internal sealed class RefusedFlows(FlowPlan planner)
     public ImmutableArray<PersistenceId> OwnersToRetry(Plan plan) =>
         [.. _byOwner.Where(o => o.Value.IsDue || plan.GetValueOrDefault(o.Key, []) != o.Value.Desired).Select(o => o.Key)];
 
-    /// <summary>The plan without the refused flows that are not due for a retry, and without the flows of the pods that they block.</summary>
+    /// <summary>The plan without the refused flows that are not due for a retry, and without the flows of pods that they would leave unfiltered.</summary>
     public Plan ExcludeFrom(Plan plan)
     {
         if (_byOwner.Count == 0)
@@ -38,7 +38,7 @@ internal sealed class RefusedFlows(FlowPlan planner)
 
     /// <summary>Records the outcome of sending the plan that <see cref="ExcludeFrom"/> returned.</summary>
     /// <param name="before">
-    /// The flows that were to be removed or replaced. If its replacement was refused, a flow is still installed, unless it is a filter.
+    /// The flows that were to be removed or replaced. If its replacement was refused, a flow is still installed, unless it filters pod traffic.
     /// </param>
     /// <returns>What is on the bridge now.</returns>
     public Plan Record(Plan plan, ImmutableArray<RefusedPart> refused, ImmutableArray<PlannedFlow> before)

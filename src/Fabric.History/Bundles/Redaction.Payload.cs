@@ -75,7 +75,7 @@ public sealed partial class Redaction
         return suffixStart > 0 ? pod + RedactIdentifier(name[suffixStart..]) : pod;
     }
 
-    /// <summary>A selector, such as the name of a set. Its labels get the same pseudonyms as in objects.</summary>
+    /// <summary>Redacts a label selector, such as one that names a policy's address set. Its labels get the same pseudonyms as in objects.</summary>
     private string RedactSelector(string text) => ReplaceParts(text, SelectorValues(), RedactIdentifier, match =>
         string.Join(',', match.Value.Split(',').Select(value => match.Groups["ns"].Success ? MapName("ns", value) : RedactLabel(value))));
 

@@ -13,7 +13,7 @@ public interface IStateLoader : IContribution
 /// <summary>Adds the state that features store elsewhere to a state rebuilt from the node journal.</summary>
 public static class FeatureStates
 {
-    /// <summary>Loads every feature's state. It stays empty if its journal has dropped the required events.</summary>
+    /// <summary>Loads every feature's state. A feature's state stays empty if its journal has dropped the required events.</summary>
     /// <exception cref="JournalException">A journal is damaged.</exception>
     public static async Task<PastState> LoadAllAsync(NodeHistory history, PastState past, CancellationToken cancellationToken)
     {

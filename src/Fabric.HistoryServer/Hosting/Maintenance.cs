@@ -6,7 +6,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.HistoryServer;
 
-/// <summary>Merges segments (uploaded time slices of a node's history) and enforces the retention in the background. Queries work without either.</summary>
+/// <summary>Merges segments (uploaded time slices of a node's history) and enforces retention in the background. Queries depend on neither job.</summary>
 internal sealed partial class Maintenance(SegmentMerger merger, ArchiveRetention retention, ServerMetrics metrics, TimeProvider time, ILogger<Maintenance> log)
     : BackgroundService
 {

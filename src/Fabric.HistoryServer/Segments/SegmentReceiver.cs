@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.HistoryServer;
 
-/// <summary>Stores the agents' uploads, and tells an agent where to continue. Any replica can take any upload.</summary>
+/// <summary>Stores uploaded segments (time slices of a node's history), and tells an agent where to resume. Any replica can take any upload.</summary>
 internal sealed class SegmentReceiver(IObjectStore store, SegmentCatalog catalog, NodeIndex index, ArchiveRetention retention, TimeProvider time)
 {
     /// <summary>Segments that end further in the future are rejected, because they would block their node's uploads until then.</summary>
@@ -15,7 +15,7 @@ internal sealed class SegmentReceiver(IObjectStore store, SegmentCatalog catalog
         if (await catalog.FindLastAsync(node, cancellationToken) is not { } id)
             return new UploadPosition(null, retention.Cutoff);
         var bytes = await catalog.ReadAsync(id, cancellationToken) ?? throw new ArchiveException(HttpStatusCode.Conflict, $"{id.Key} has just been merged");
-        // After a damaged segment, a new series begins.
+        // A damaged segment can't be continued, so the agent starts a new series (an unbroken sequence of segments).
         return Segment.TryParse(id, bytes, out _) is { } last
             ? new UploadPosition(last.Header, retention.Cutoff)
             : new UploadPosition(null, id.To > retention.Cutoff ? id.To : retention.Cutoff);

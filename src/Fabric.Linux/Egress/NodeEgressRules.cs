@@ -57,7 +57,7 @@ internal sealed class NodeEgressRules : INodeRules
         NodeChain.Postrouting => [$"{IsMarked} snat ip to meta mark map @egress4", $"{IsMarked} snat ip6 to meta mark map @egress6", $"{IsMarked} drop"],
     };
 
-    /// <exception cref="ArgumentException">Numbers or MAC are out of range.</exception>
+    /// <exception cref="ArgumentException">The base MAC is invalid, or an egress IP's number does not fit into that MAC's last 12 bits.</exception>
     private static void Validate(NodeRulesetSpec spec)
     {
         if (spec.EgressMac is not { } mac)

@@ -95,7 +95,7 @@ public static class NodeRuleset
                 {Close}
 
             """);
-        // A pod's packets to this node's own endpoint are delivered and not forwarded, so the input chain must drop them.
+        // A pod's packets to this node's own tunnel endpoint are delivered and not forwarded, so the input chain must drop them.
         text.Append(CultureInfo.InvariantCulture, $"""
                 chain input {Open}
                     type filter hook input priority filter; policy accept;

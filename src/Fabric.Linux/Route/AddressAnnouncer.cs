@@ -8,7 +8,7 @@ using Microsoft.Win32.SafeHandles;
 namespace Fabric.Linux.Route;
 
 /// <summary>Sends gratuitous ARP and unsolicited neighbor advertisements (RFC 5227, section 3; RFC 4861, 7.2.6).</summary>
-/// <remarks>Bound to the namespace in which it was opened, and needs the capability NET_RAW. Any thread.</remarks>
+/// <remarks>Bound to the namespace in which it was opened, and needs the capability NET_RAW. Thread-safe.</remarks>
 public sealed class AddressAnnouncer : IDisposable
 {
     private readonly SafeFileHandle _socket;

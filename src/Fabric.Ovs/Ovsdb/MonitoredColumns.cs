@@ -33,7 +33,7 @@ internal sealed class MonitoredColumns
         KeyValuePair.Create(column.Key, TypeOf(table, column.Key).Normalize(column.Value))));
 
     /// <summary>
-    /// The requests of monitor, or of monitor_cond (<c>monitor-cond-requests</c>), whose tables hold arrays.
+    /// Writes the tables and columns for an OVSDB <c>monitor</c> call. For <c>monitor_cond</c>, each table's request is wrapped in an array.
     /// </summary>
     internal void WriteRequests(Utf8JsonWriter writer, bool conditional)
     {

@@ -30,7 +30,7 @@ public abstract record OvsdbMonitorEvent
 
     /// <summary>
     /// The subscriber was too slow and events after this one were dropped. Read <see cref="OvsdbMonitor.Snapshot"/>
-    /// now; the events that follow are complete again from there on (one may already be contained in it).
+    /// now; no later change is missed, but the snapshot may already include the next event.
     /// </summary>
     public sealed record Lagged : OvsdbMonitorEvent;
 }

@@ -7,7 +7,7 @@ namespace Fabric.Remoting;
 
 /// <summary>Selects the member that a cluster client contacts. Thread-safe.</summary>
 /// <remarks>
-/// Akka keeps a connection until one of its agents ends. So a client stays with a few members, which rendezvous hashing spreads evenly over all clients.
+/// Akka keeps a connection until either end shuts down. So each client sticks to a few members, chosen by rendezvous hashing to spread the load.
 /// </remarks>
 public sealed class ContactSelector(string node)
 {

@@ -4,7 +4,7 @@ using System.Text.Json.Serialization.Metadata;
 
 namespace Fabric.Remoting;
 
-/// <summary>JSON serialization of the founding record and the member slot records.</summary>
+/// <summary>JSON serialization of the lease values through which agents form their Akka cluster: who founded it, and who its members are.</summary>
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
     DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,

@@ -6,7 +6,7 @@ namespace Fabric.Remoting;
 public static class RemoteRequest
 {
     /// <summary>
-    /// The timeout for each part. It is longer than the 5 s keep-alive interval, and shorter than the CLI's timeout so that the user sees this error.
+    /// The timeout for each response chunk: longer than the 5 s keep-alive interval, and shorter than the CLI's timeout so that the user sees this error.
     /// </summary>
     private static readonly TimeSpan PartTimeout = TimeSpan.FromSeconds(8);
 

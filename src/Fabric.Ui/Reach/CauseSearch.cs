@@ -53,7 +53,7 @@ internal sealed class CauseSearch(JournalSource journals, ClusterIndex cluster, 
             Completion = SearchAsync();
     }
 
-    /// <summary>Whether Open vSwitch confirmed a verdict change; null if it was not checked.</summary>
+    /// <summary>Whether replaying the packet in a real Open vSwitch confirmed a simulated verdict change; null if it was not checked.</summary>
     public bool? IsConfirmed(WhyFlip change) => _confirmed.TryGetValue((change.Node, change.Ordering), out var agrees) ? agrees : null;
 
     /// <summary>Cancels the search, and keeps the results so far.</summary>

@@ -22,7 +22,7 @@ public sealed record EncryptionState(EncryptionMode Mode, ImmutableArray<WireGua
 
     (string Name, JsonTypeInfo Type)? IStateSlice.SnapshotProperty => ("encryption", EncryptionStateJson.Default.EncryptionState);
 
-    // Direct packets would enter the bridge before the rules of strict mode see them.
+    // Directly routed (unencapsulated) packets would enter the bridge before strict mode's rules could drop them as plaintext.
     bool IPeerPathSource.RequiresTunnel => Mode == EncryptionMode.Strict;
 
     IStateSlice IStateSlice.Apply(IEvent e) => e is EncryptionChanged change ? WithChange(change) : this;

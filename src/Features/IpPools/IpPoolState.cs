@@ -6,7 +6,7 @@ using Fabric.Messages;
 
 namespace Fabric.IpPools;
 
-/// <summary>The pools and their routes as this node knows them: a projection of its <see cref="IpPoolsChanged"/> events.</summary>
+/// <summary>The PodIPPools and their routes as this node knows them: a projection of its <see cref="IpPoolsChanged"/> events.</summary>
 public sealed class IpPoolState : IRoutedPrefixSource
 {
     [JsonConstructor]

@@ -4,7 +4,7 @@ using Fabric.Messages;
 namespace Fabric.Policy;
 
 /// <summary>The source or target of a flow, with the names that it had at the time.</summary>
-/// <param name="Address">The unspecified address aggregates the external addresses that exceed a node's recording limit.</param>
+/// <param name="Address">The IP address. 0.0.0.0 or :: stands for all external addresses beyond a node's recording limit.</param>
 /// <param name="Node">The node itself, or the pod's node.</param>
 public sealed record TrafficEnd(IpAddress Address, TrafficEndKind Kind, NodeName? Node = null)
 {

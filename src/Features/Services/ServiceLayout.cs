@@ -18,7 +18,7 @@ public sealed class ServiceLayout : IFeatureTables
     /// <summary>The last endpoint of each client, for Services with session affinity. Open vSwitch learns these flows itself.</summary>
     public const PipelineTable AffinityTable = (PipelineTable)60;
 
-    /// <summary>Chooses an endpoint by the frontend's select group.</summary>
+    /// <summary>Chooses an endpoint by the Service port's select group.</summary>
     public const PipelineTable LoadBalanceTable = (PipelineTable)70;
 
     /// <summary>Applies DNAT to the endpoint that session affinity selected.</summary>
@@ -71,7 +71,7 @@ public sealed class ServiceLayout : IFeatureTables
     /// <summary>ct_mark[2]: SNAT was applied. With <see cref="CtToService"/>, replies pass through <see cref="MasqueradeZone"/> first.</summary>
     public static Subfield CtMasqueraded { get; } = OxmField.CtMark[2, 2];
 
-    /// <summary>ct_mark[0..1]: the core's <c>FromGateway</c> and <see cref="CtToService"/>, which a commit writes at once.</summary>
+    /// <summary>ct_mark[0..1]: <c>ConntrackLayout.FromGateway</c> and <see cref="CtToService"/>, which a commit writes at once.</summary>
     public static Subfield CtFromGatewayAndToService { get; } = OxmField.CtMark[0, 1];
 
     /// <summary>ct_mark[1..2]: <see cref="CtToService"/> and <see cref="CtMasqueraded"/>, to match both at once.</summary>

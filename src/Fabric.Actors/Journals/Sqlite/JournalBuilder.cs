@@ -53,7 +53,8 @@ public sealed class JournalBuilder : IDisposable
     /// <param name="level">The <see cref="FormatLevel"/> of the original.</param>
     public void Finish(int level, long droppedThrough, long lastOrdering)
     {
-        // Only streams with an event get a head. Otherwise a year's pods would make up most of one hour's copy.
+        // Only streams with a copied event get a head row (last sequence number and commit).
+        // Otherwise the heads of a year's deleted pods would make up most of a one-hour copy.
         foreach (var (stream, (first, last, commit)) in _streams)
         {
             WriteHead(stream, last, commit);

@@ -2,7 +2,7 @@ using Fabric.Messages;
 
 namespace Fabric.Actors;
 
-/// <summary>Inserts events and snapshots as rows, in the transaction that is open.</summary>
+/// <summary>Inserts events and snapshots as rows, in the open transaction. <c>pid</c> is the interned persistence id of the stream.</summary>
 internal sealed class RowWriter(SqliteConnection connection, JournalRows rows)
 {
     private readonly SqliteStatement _event = connection.Prepare($"""

@@ -46,7 +46,7 @@ internal abstract record NetworkObjectChange
         var since = old?.Status == status && old.LastTransitionTime is { } then ? then : now;
         var ready = new ObjectCondition(Ready, status, report.Reason, report.Message, since);
         ImmutableArray<ObjectCondition> all = [.. conditions.Where(c => c.Type != Ready), ready];
-        // Without a network the fields stay unset, so that kubectl shows nothing for them.
+        // If the network was not created, VNI, subnets and node count stay unset, so that kubectl shows nothing for them.
         return report.Vni is { } vni
             ? new NetworkStatus(report.Generation, vni.Value, [.. report.Subnets.Select(s => s.ToString())], report.Nodes, all)
             : new NetworkStatus(report.Generation, Conditions: all);

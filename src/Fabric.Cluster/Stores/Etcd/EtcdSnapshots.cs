@@ -6,7 +6,10 @@ using Google.Protobuf;
 
 namespace Fabric.Cluster;
 
-/// <summary>Snapshots and pruning. A snapshot is stored before the head refers to it, and deleted after the head no longer does.</summary>
+/// <summary>Stores the snapshots of streams in etcd, and prunes the events that they cover.</summary>
+/// <remarks>
+/// A stream's head is the key that names its last event and snapshot. A snapshot is stored before the head refers to it, and deleted after it no longer does.
+/// </remarks>
 internal sealed class EtcdSnapshots(EtcdClient client, EtcdKeys keys, EtcdHeads heads)
 {
     private const int PartBytes = 1 << 20;
@@ -75,7 +78,7 @@ internal sealed class EtcdSnapshots(EtcdClient client, EtcdKeys keys, EtcdHeads 
             (var done, current) = await heads.UpdateAsync(stream, current, updated, null, cancellationToken);
             if (!done && current.Head.Snapshot != reference)
                 continue;
-            // Numbers only grow, so a late deletion removes nothing that a later head refers to.
+            // Sequence numbers only grow, so a late deletion removes nothing that a later head refers to.
             await DeleteAsync(keys.SnapshotsBegin(stream), keys.SnapshotsAt(stream, previous), cancellationToken);
             return true;
         }

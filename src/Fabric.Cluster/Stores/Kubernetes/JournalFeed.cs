@@ -202,7 +202,10 @@ internal sealed class JournalFeed(IKubernetesApi api, ObjectQuery journals, Time
             watch.Update(journal);
     }
 
-    /// <summary>Keeps commits that have just left the tail, so that a watcher that skips a version need not read a segment.</summary>
+    /// <summary>
+    /// A Journal object holds only its newest commits (the tail); older ones move to separate segment objects. This keeps the commits that have just moved,
+    /// so that a watcher that skips a version need not fetch a segment.
+    /// </summary>
     private static JournalObject WithRecentCommits(JournalObject journal, JournalObject? before)
     {
         if (journal.Spec is not { Tail.IsDefaultOrEmpty: false } spec || before?.Spec is not { Tail.IsDefault: false } earlier

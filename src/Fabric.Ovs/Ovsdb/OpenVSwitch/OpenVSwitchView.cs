@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace Fabric.Ovs.Ovsdb.OpenVSwitch;
 
-/// <summary>The rows of one snapshot, typed. Immutable; any thread may read it.</summary>
+/// <summary>A typed view of one snapshot of the Open_vSwitch database. Immutable; any thread may read it.</summary>
 public sealed class OpenVSwitchView
 {
     /// <summary>Reads all rows. This is O(rows), so build one view for a whole operation.</summary>

@@ -6,7 +6,7 @@ using Fabric.Messages;
 
 namespace Fabric.Archive;
 
-/// <summary>Restores nodes' history for one query's time range, and reports the gaps. Thread-safe.</summary>
+/// <summary>Restores nodes' history for one query's time range from archived segments (time slices), and reports the gaps. Thread-safe.</summary>
 public sealed class RangeRestore(ISegmentSource source, HistoryRange range)
 {
     private const int MaxAttempts = 3;

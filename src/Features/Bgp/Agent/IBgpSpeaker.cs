@@ -6,7 +6,7 @@ namespace Fabric.Bgp.Agent;
 /// <remarks>Called off the event loop, one call at a time. Failures are <see cref="BgpSpeakerException"/>.</remarks>
 internal interface IBgpSpeaker : IDisposable
 {
-    /// <summary>A problem that may impair the speaker, such as an unsupported version. Any thread.</summary>
+    /// <summary>A problem that may impair the speaker, such as an unsupported version. May be read on any thread.</summary>
     string? Warning => null;
 
     /// <summary>Changes only what differs, so sessions and routes that stay are not disturbed.</summary>

@@ -7,7 +7,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.Diagnosis.Agent;
 
-/// <summary>Journals the evidence for <c>fabric why</c> (faults, object changes, port scans and Services) in batches. Lives on the event loop.</summary>
+/// <summary>Journals evidence for <c>fabric why</c> (faults, object changes, pods' listening ports, Services) in batches. Lives on the event loop.</summary>
 internal sealed class EvidenceRecorder(Func<CancellationToken, Task<FeatureJournalWriter>> open, StateDirectory directory, TimeProvider time,
     ILogger<EvidenceRecorder> log)
     : IAgentPart, IStatusSource, IFaultLog

@@ -18,6 +18,7 @@ internal sealed class ServiceWatcher(IKubernetesApi api, Func<NodeState> state, 
 
     private static readonly TimeSpan s_interval = TimeSpan.FromSeconds(1), s_recordingInterval = TimeSpan.FromMinutes(1);
 
+    /// <summary>In a small cluster every node records Services; in a large one, only the first few nodes by name.</summary>
     private bool IsRecorder => state() is { Agent.Node: var localNode, Tunnels: var tunnels, PodCidrs.IsEmpty: false }
         && (tunnels.Count < ServiceRecorders.SmallClusterMaxNodes || localNode.CompareTo(tunnels.Keys.ElementAt(ServiceRecorders.MaxRecorders - 1)) < 0);
 

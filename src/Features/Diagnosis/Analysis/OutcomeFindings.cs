@@ -6,7 +6,8 @@ using Fabric.Policy;
 namespace Fabric.Diagnosis;
 
 /// <summary>
-/// Assigns each failed attempt to a finding. Failures that no rule or node fault explains are classified by where their packets were last seen.
+/// Assigns each failed connection attempt to a finding (a diagnosed cause). An attempt with a null outcome was denied by a policy.
+/// Failures that no rule or node fault explains are classified by where their packets were last seen.
 /// </summary>
 /// <param name="nodesWithRecords">The nodes whose flow records were read.</param>
 /// <remarks>A route is one client's connections to the destination. It has a leg for each target pod or endpoint.</remarks>
@@ -151,7 +152,7 @@ internal sealed class OutcomeFindings(EvidenceSource source, IReadOnlyDictionary
     {
         var (port, target) = (DiagnosisText.Port(route.Protocol, leg.Port), Workloads.FromPodName($"{leg.Target}"));
         var scans = leg.Target.Node is { } node && route.Protocol == PacketProtocol.Tcp ? evidence.GetValueOrDefault(node)?.Scans ?? [] : [];
-        // A scan after the repair finds the port open.
+        // A scan lists the pod's listening sockets. Skip scans that show the port open: they were taken after the fix.
         var scan = scans.LastOrDefault(s => s.Pod == leg.Address && (period with { To = last.Time }).Contains(s.At, s_maxScanAge)
             && !s.Listeners.Contains(new Listener(leg.Port, ListenerScope.All)));
         var remedy = leg.Target.Pod is { } pod

@@ -6,7 +6,7 @@ using Fabric.Messages;
 namespace Fabric.Diagnosis;
 
 /// <summary>The result of <c>fabric why</c>, which the web UI shows too.</summary>
-/// <param name="Status">At the end of the time range.</param>
+/// <param name="Status">Whether the connections work at the end of the time range.</param>
 /// <param name="Summary">The result in one line.</param>
 /// <param name="Incidents">Ongoing incidents first. The rest are ordered newest first for a single connection, and largest first otherwise.</param>
 /// <param name="Notes">Caveats about the result's completeness.</param>

@@ -30,7 +30,10 @@ internal sealed class DnsTrace : ITraceStep
         }
     }
 
-    /// <summary>Corrects a trace that ends at the agent: a held DNS answer counts as delivered, and a denied packet ends at its policy's flow.</summary>
+    /// <summary>
+    /// Corrects a trace that ends at the agent. An intercepted DNS answer counts as delivered, because the agent forwards it. A denied packet that is
+    /// copied to the agent ends at its policy's flow.
+    /// </summary>
     public PacketTrace AdjustTrace(PacketTrace trace)
     {
         if (trace.Steps is [.., { Flow: { } verdict }, { Table: (byte)PolicyLayout.EgressDeniedTable }])

@@ -7,7 +7,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.Egress.Agent;
 
-/// <summary>Keeps the journal's <see cref="EgressState"/> in sync with the cluster's egress objects and this node's pods.</summary>
+/// <summary>Keeps the journal's <see cref="EgressState"/> in sync with the cluster's egress objects (EgressAddresses) and this node's pods.</summary>
 /// <remarks>
 /// The flows are derived from the journal, so the last known state stays in effect without the cluster store or the API, and after a restart. While the cluster
 /// has no egress object, this costs nothing. Lives on the event loop.
@@ -77,7 +77,8 @@ public sealed class EgressFollower(
             var (before, attached, virtualOnly) = (_journal.State, DefaultNetworkPods(), VirtualNetworkOnlyPods());
             pods.SetNeededPods(objects.All.IsEmpty ? [] : [.. attached, .. virtualOnly]);
             WarnPodsWithoutRoute(virtualOnly, objects.All);
-            // The first object would cut off pods with unknown labels. All pods have used this node's address so far, and keep it until the labels are known.
+            // Once an egress object is journalled, pods with unknown labels lose their egress traffic. So delay the first one until all labels are known.
+            // Meanwhile the pods keep using this node's address.
             if (_journal.State.IsEmpty && !objects.All.IsEmpty && !pods.HasLabelsFor(attached))
                 continue;
             var fault = await _journal.WriteAsync(

@@ -14,7 +14,8 @@ public sealed record EncryptionOptions(EncryptionMode Mode, int Port, TimeSpan? 
 
     private static readonly TimeSpan MinKeyLifetime = TimeSpan.FromMinutes(10), MaxKeyOverlap = MinKeyLifetime / 2;
 
-    /// <summary>By default long enough for a peer to notice its handshake, or for the cluster to notice that the peer's agent is down.</summary>
+    /// <summary>How long all nodes must have encrypted before strict mode starts dropping plaintext.</summary>
+    /// <remarks>By default long enough for a peer to notice its handshake, or for the cluster to notice that the peer's agent is down.</remarks>
     public TimeSpan StrictDelay { get; init; } = TimeSpan.FromSeconds(30);
 
     /// <summary>How long an old key must be without handshakes before it is deleted. By default that proves that no peer uses it.</summary>

@@ -6,7 +6,7 @@ namespace Fabric.Encryption;
 
 /// <summary>The result of <c>fabric encryption report</c>: how each pair of nodes protected its pod traffic during a period.</summary>
 /// <param name="Nodes">The nodes whose journals were read.</param>
-/// <param name="Spans">By pair and time. They cover the times in which one of the two had a tunnel to the other.</param>
+/// <param name="Spans">Intervals of unchanged protection, sorted by node pair and time. They cover the times when either had a tunnel to the other.</param>
 public sealed record EncryptionReport(DateTimeOffset From, DateTimeOffset To, ImmutableArray<NodeName> Nodes, ImmutableArray<PairSpan> Spans)
 {
     /// <summary>Whether there are pairs, and all of them refused plaintext all the time.</summary>

@@ -32,11 +32,11 @@ public interface ITrafficFile
     Task StoreAsync(CancellationToken cancellationToken);
 }
 
-/// <summary>Keeps the node's flow records: collects connections, names them, and passes the sums to the store and the listeners.</summary>
+/// <summary>Keeps the node's flow records: collects connections, adds pod names, and passes per-flow totals to the store and the listeners.</summary>
 /// <remarks>Lives on the event loop, and reads and writes off it. Forwarding never depends on it.</remarks>
 internal sealed class TrafficRecorder : IAgentPart, IStatusSource, IConnectionRecords, ITrafficFile, IDisposable
 {
-    /// <summary>With more events in one read, the next read comes sooner, before the socket's buffer fills.</summary>
+    /// <summary>Above this many conntrack events in one read, the next read comes sooner, before the socket's buffer fills.</summary>
     private const int BusyEvents = 200;
 
     private static readonly TimeSpan s_idleInterval = TimeSpan.FromSeconds(1), s_busyInterval = TimeSpan.FromMilliseconds(200),
@@ -158,7 +158,7 @@ internal sealed class TrafficRecorder : IAgentPart, IStatusSource, IConnectionRe
             }
             _hints.ProcessQueue(_time.GetUtcNow());
             CountLookupFailures();
-            // A client that disconnects must not abort a listing, because its first part would then be counted twice.
+            // A client that disconnects must not abort a conntrack dump, because its first part would then be counted twice.
             var stepToken = isQuery ? CancellationToken.None : cancellationToken;
             var events = await Task.Run(() => _collector.CollectAsync(state, isQuery, stepToken), stepToken);
             if (!_sums.IsEmpty && _snapshot() is var snapshot)

@@ -17,7 +17,7 @@ public sealed class TeamFlows(TeamScope team)
     public bool Includes(TrafficFlow flow) =>
         IsInTeamNamespace(flow.Source) || flow.Lookup is null && (IsInTeamNamespace(flow.Target) || team.Owns(flow.Service?.Name));
 
-    /// <summary>The same, except for the records of an earlier namespace with the team's name.</summary>
+    /// <summary>Whether the team may see the record. Records of an earlier, deleted namespace with the same name are excluded.</summary>
     public bool Includes(TrafficRecord record) => Includes(record.Flow) && record.First >= team.Since
         && (record.Counts.Connections > 0 || record.HasFailed || record.Last - team.Since > s_maxEndDelay);
 

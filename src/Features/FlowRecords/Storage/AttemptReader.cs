@@ -3,7 +3,7 @@ using Fabric.Actors;
 
 namespace Fabric.FlowRecords;
 
-/// <summary>The attempts of a flow that had one outcome, within a minute or an hour.</summary>
+/// <summary>A flow's connection attempts with the same outcome, in one time bucket (a minute or an hour).</summary>
 /// <param name="Outcome">Null if a policy denied them.</param>
 public sealed record AttemptBucket(TrafficOutcome? Outcome, OutcomeCount Attempts);
 

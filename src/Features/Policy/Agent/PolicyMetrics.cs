@@ -17,6 +17,7 @@ internal sealed class PolicyMetrics(NodeReader reader, PolicyStatistics? statist
     public async Task CollectAsync(NodeMetrics metrics, AgentStatus status, CancellationToken cancellationToken)
     {
         var policies = status.State.Policies;
+        // "Closed" pods are isolated because the policies that select them are not known yet.
         var closed = policies.Pods.Values.Count(p => p.AwaitsPolicies);
         ChangeSeconds(metrics).Publish();
         metrics.Set("fabric_policy_pods", "Pods of this node that policies select, or that are closed until it is known.", "state",

@@ -48,7 +48,7 @@ public sealed record PolicyVerdict(
 /// <summary>The outcome of evaluating policies.</summary>
 public enum PolicyOutcome
 {
-    /// <summary>No policy applies to it, so it is allowed.</summary>
+    /// <summary>No policy applies to the connection, so it is allowed.</summary>
     NotSelected,
 
     /// <summary>A rule allows it.</summary>

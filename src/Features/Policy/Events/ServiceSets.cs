@@ -1,6 +1,6 @@
 namespace Fabric.Policy;
 
-/// <summary>The peer sets that describe the Services whose connections the bridge can't evaluate after kube-proxy has translated them.</summary>
+/// <summary>Names the policy address sets for Services whose connections the bridge can't check against policies after kube-proxy's DNAT.</summary>
 public static class ServiceSets
 {
     /// <summary>The ClusterIPs and ports with endpoints outside the pod network: <c>10.96.0.1/32 tcp/443</c>.</summary>

@@ -5,7 +5,7 @@ using Fabric.Messages;
 
 namespace Fabric.Services.Agent;
 
-/// <summary>The options other than <see cref="NodeOptions.Services"/>.</summary>
+/// <summary>The Service proxy's options, apart from <see cref="NodeOptions.Services"/>.</summary>
 /// <param name="NodePortCidrs">The node addresses on which node ports are open, if the bridge serves them; empty: all.</param>
 /// <param name="HasLocalhostNodePorts">Whether the node also reaches them at 127.0.0.0/8.</param>
 /// <param name="MinConntrackEntries">The minimum conntrack table size with <see cref="ServiceScope.All"/>; 0 leaves its settings alone.</param>

@@ -48,7 +48,7 @@ public readonly record struct ServiceEndpoint(IpAddress Address, ushort Port, En
         return true;
     }
 
-    /// <summary>By address and port, which are an endpoint's identity within its frontend.</summary>
+    /// <summary>Compares by address and port, which identify an endpoint within its Service port.</summary>
     public int CompareTo(ServiceEndpoint other)
     {
         var byAddress = Address.CompareTo(other.Address);

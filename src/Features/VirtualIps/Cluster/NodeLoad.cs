@@ -3,7 +3,7 @@ using Fabric.Messages;
 
 namespace Fabric.VirtualIps;
 
-/// <summary>Counts the addresses of each node that can announce addresses.</summary>
+/// <summary>Counts the virtual IPs that each eligible node announces, to spread them evenly.</summary>
 public sealed class NodeLoad(IEnumerable<NodeName> nodes)
 {
     private readonly SortedDictionary<NodeName, int> _counts = new(nodes.ToDictionary(n => n, _ => 0));

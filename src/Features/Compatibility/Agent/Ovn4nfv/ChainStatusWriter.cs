@@ -7,7 +7,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.Compatibility.Agent;
 
-/// <summary>Writes the status of NetworkChaining objects. They do not create virtual networks.</summary>
+/// <summary>Writes the status of ovn4nfv's NetworkChaining objects. They define no virtual networks, so <c>Snapshot</c> is always empty.</summary>
 /// <remarks>Runs on one event loop, while this node hosts the cluster singletons. Each node programs its own part of the chains.</remarks>
 /// <param name="node">The node that the Events name as their source.</param>
 /// <param name="log">Receives one message for each failure, however long it lasts.</param>

@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.Compatibility.Agent;
 
-/// <summary>Reads the configurations of ovs-cni's three plugins. Their extension is an <see cref="OvsNetwork"/> or <see cref="OvsMirrors"/>.</summary>
+/// <summary>Reads ovs-cni's three plugin configurations, and sets <c>Extension</c> to an <see cref="OvsNetwork"/> or <see cref="OvsMirrors"/>.</summary>
 internal sealed class OvsConfigurationReader : ConfigurationReader
 {
     public override bool Serves(string type) => type is UserBridgePort.PluginType or OvsMirrors.ProducerType or OvsMirrors.ConsumerType;
@@ -28,7 +28,7 @@ internal sealed class OvsConfigurationReader : ConfigurationReader
     // Requested addresses are the IPAM plugin's concern.
     protected override ImmutableArray<IpAddress> Ips(ConfigurationInput input) => IsPortPlugin(input) ? [] : base.Ips(input);
 
-    // The node can't reach pods on these bridges.
+    // Ignore runtimeConfig, such as host ports: the node can't reach pods on user-managed bridges.
     protected override RuntimeConfig Runtime(ConfigurationInput input) => IsPortPlugin(input) ? RuntimeConfig.None : base.Runtime(input);
 
     protected override int Mtu(ConfigurationInput input) => base.Mtu(input with { Json = OvsFlatFile.ApplyDefaults(input.Command, input.Json) });

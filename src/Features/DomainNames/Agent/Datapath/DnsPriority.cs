@@ -28,7 +28,10 @@ internal static class DnsPriority
     {
         /// <summary>Sends an answer only to the agent, which delivers it after installing its flows.</summary>
         public const ushort Held = 200;
+
+        /// <summary>Outputs non-first fragments directly, unless they are from a trusted resolver.</summary>
         public const ushort Fragment = 150;
+
         public const ushort Copy = 100;
     }
 

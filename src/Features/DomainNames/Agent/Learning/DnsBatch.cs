@@ -9,7 +9,7 @@ internal sealed class DnsBatch
 
     public List<PacketOut> Packets { get; } = [];
 
-    /// <summary>When each held packet among them arrived in the agent.</summary>
+    /// <summary>The arrival time of each DNS answer in this batch that the agent withheld from its pod until its flows are installed.</summary>
     public List<TimeSpan> HeldSince { get; } = [];
 
     /// <summary>Whether more packets or expired answers are ready, so that the next batch should follow immediately.</summary>

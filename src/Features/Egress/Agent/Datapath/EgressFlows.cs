@@ -13,7 +13,7 @@ namespace Fabric.Egress.Agent;
 /// </summary>
 /// <remarks>
 /// The host of the pod's node is not involved, and the egress node's bridge evaluates no policies, because both directions pass through the pod's node. A node
-/// has these flows only while an egress object applies to it.
+/// has these flows only while an egress object (an EgressAddress) applies to it.
 /// </remarks>
 public static class EgressFlows
 {

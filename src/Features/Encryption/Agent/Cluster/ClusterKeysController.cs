@@ -2,7 +2,7 @@ using Fabric.Cluster;
 
 namespace Fabric.Encryption.Agent;
 
-/// <summary>Withdraws the keys of removed nodes, and changes the pods' MTU when all nodes have keys, or none has.</summary>
+/// <summary>Withdraws the WireGuard keys of removed nodes. Lowers the pods' MTU once all nodes have keys, and restores it once none has.</summary>
 public sealed class ClusterKeysController(LeaderTerm term) : ISingletonController
 {
     private readonly ClusterEntity<ClusterKeys.State> _keys = term.Entities.Get(ClusterKeys.Stream);

@@ -8,7 +8,7 @@ using static Fabric.Datapath.Pipeline.PipelineSteps;
 
 namespace Fabric.Encryption.Agent;
 
-/// <summary>In strict mode the bridge drops other nodes' packets that lack <see cref="DecryptedMark"/>, even if the nftables rules are lost.</summary>
+/// <summary>With strict encryption, drops other nodes' packets that lack <see cref="DecryptedMark"/>, even if the nftables rules are lost.</summary>
 /// <param name="wantsStrictMode">Whether the options enable strict mode. The flows then stay even while the agent can't restore the host's rules.</param>
 internal sealed class PlaintextFlows(bool wantsStrictMode) : IFlowSource
 {

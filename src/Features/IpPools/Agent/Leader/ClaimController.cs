@@ -11,7 +11,7 @@ using Microsoft.Extensions.Logging;
 namespace Fabric.IpPools.Agent;
 
 /// <summary>Keeps the PodIPClaim objects and the cluster's claims in sync.</summary>
-/// <remarks>Addresses are released at once only if the finalizer saw the deletion. A missing object may have been lost in a restore of etcd.</remarks>
+/// <remarks>An object marked for deletion frees its addresses at once. A missing one does so after a delay: an etcd restore may have lost it.</remarks>
 internal sealed class ClaimController(LeaderTerm term, IKubernetesApi api, KnownNamespaces namespaces, ILogger<ClaimController> log) : ISingletonController
 {
     private readonly ClusterEntity<Allocations> _allocator = term.Entities.Get(IpAllocator.Stream);

@@ -5,7 +5,7 @@ using System.Text;
 
 namespace Fabric.Policy.Agent;
 
-/// <summary>The members of a peer set and their change history. Each change is computed once, for any number of readers.</summary>
+/// <summary>The addresses that a policy selector matches, with their changes as a linked list of steps. Each is computed once for all readers.</summary>
 /// <remarks>Each reader references the last step that it sent, and unreferenced steps are garbage-collected. Lives on the event loop.</remarks>
 internal sealed class PeerSetHistory(ImmutableSortedSet<PolicyPeer> members)
 {

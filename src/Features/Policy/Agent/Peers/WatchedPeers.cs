@@ -157,7 +157,7 @@ internal sealed partial class WatchedPeers(IKubernetesApi api, NodeName node, Ti
         }
     }
 
-    // A list from the API server's cache would not be paginated. This node's own pods are included, because the next leader needs them.
+    // A list from the API server's cache would not be paginated. Local pods are included, because the next leader copies this informer's pods.
     private Informer<PodObject, WatchedPod> NewPodInformer() => _pods = new(api, PodObject.Resource, ObjectQuery.All,
         pod => Index(new WatchedPod(PodInfoReader.Read(pod), pod.Spec?.NodeName)), time, log, jitter)
     {

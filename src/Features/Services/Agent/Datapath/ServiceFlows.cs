@@ -125,7 +125,8 @@ public static class ServiceFlows
     }
 
     /// <summary>
-    /// The flows of one frontend: one per address and one per group, regardless of its endpoints. With session affinity, also one per endpoint.
+    /// The flows of one frontend (a Service port in one IP family): one per address and one per select group, regardless of its endpoints.
+    /// With session affinity, also one per endpoint.
     /// </summary>
     /// <param name="hostAddresses">
     /// The host's addresses. A Service address that the host also has is left to the host. If the bridge serves all clients, this applies only to ClusterIPs:

@@ -5,7 +5,7 @@ using Fabric.Messages;
 
 namespace Fabric.Services.Agent;
 
-/// <summary>Reads Services from the API. Pure.</summary>
+/// <summary>Validates Service objects and converts them to definitions, without I/O.</summary>
 public static class ServiceObjectReader
 {
     /// <summary>Excludes the Services that another program serves, and the endpoints of headless ones.</summary>

@@ -5,7 +5,7 @@ using Fabric.Messages;
 
 namespace Fabric.VirtualIps.Agent;
 
-/// <summary>Decides which node announces each allocated address.</summary>
+/// <summary>Decides which node announces each allocated virtual IP.</summary>
 internal sealed class AddressAssigner(LeaderTerm term, bool ignoresExcludeLabel)
 {
     /// <summary>
@@ -21,10 +21,10 @@ internal sealed class AddressAssigner(LeaderTerm term, bool ignoresExcludeLabel)
 
     public ImmutableSortedDictionary<IpAddress, AddressAssignments.Assignment> Assignments => _assignments.State.ByAddress;
 
-    /// <param name="observed">Null while the objects can't be read: each address then keeps its candidate nodes.</param>
+    /// <param name="observed">Null while the Kubernetes objects can't be read: each address then keeps its candidate nodes.</param>
     public async Task<TimeSpan?> AssignAsync(AddressObservation? observed, CancellationToken cancellationToken)
     {
-        // Clusters without address pools have no such stream.
+        // Nothing to assign or withdraw, as in a cluster without address pools.
         if (_addresses.State.Allocations.IsEmpty && _assignments.State is { Nodes.IsEmpty: true, ByAddress.IsEmpty: true })
             return null;
         // A new leader may have to wait for Kubernetes, and must not treat addresses that it has not read as released.
@@ -54,10 +54,11 @@ internal sealed class AddressAssigner(LeaderTerm term, bool ignoresExcludeLabel)
         };
     }
 
+    /// <summary>Maps each member to the reason why it can't announce addresses, or to null if it can.</summary>
     private ImmutableSortedDictionary<NodeName, string?> EligibleNodes(ImmutableHashSet<NodeName> downAgents)
     {
         var (nodeObjects, excludedReason) = (term.Nodes?.Snapshot(), AddressCandidates.ExcludeLabelReason);
-        // The label concerns LoadBalancer IPs only, so it excludes a node altogether only while there are no other addresses.
+        // The exclude-from-external-load-balancers label rules a node out altogether only while all virtual IPs are LoadBalancer IPs.
         var labelExcludesNode = !ignoresExcludeLabel && _addresses.State.Allocations.Values.All(AddressCandidates.IsLoadBalancerIp);
         return term.Members.Members.Values.ToImmutableSortedDictionary(m => m.Node, m =>
             m.IsDrained ? "it is drained"

@@ -5,7 +5,7 @@ using Fabric.Messages;
 
 namespace Fabric.VirtualIps.Agent;
 
-/// <summary>The statuses of AddressPools and Services as merge patches, each for the version that was read.</summary>
+/// <summary>The statuses of AddressPools and Services as merge patches, each conditional on the resourceVersion that was read.</summary>
 public static class AddressStatusPatch
 {
     /// <returns>Null if the status matches already, or if the spec has changed since and must be evaluated again.</returns>
