@@ -2,7 +2,7 @@ using Fabric.Messages.Cni;
 
 namespace Fabric.Cni;
 
-/// <summary>Reads a plugin's two output pipes to their ends, within bounds.</summary>
+/// <summary>Captures the stdout and stderr of a delegated CNI plugin, with size limits and a deadline.</summary>
 internal sealed unsafe class PluginCapture(int stdout, int stderr)
 {
     private byte[] _stdout = new byte[4096];

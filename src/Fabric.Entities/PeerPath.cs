@@ -29,7 +29,7 @@ public sealed record PeerPath(string Name, bool IsTunneled)
     private static IEnumerable<IPeerPathSource> SourcesOf(NodeState state) => state.Slices.OfType<IPeerPathSource>();
 }
 
-/// <summary>A feature's part of the state that affects the paths to peers. <see cref="PeerPath"/> combines them.</summary>
+/// <summary>A feature's state that affects whether traffic to peers is tunneled. <see cref="PeerPath"/> combines that of all features.</summary>
 public interface IPeerPathSource : IStateSlice
 {
     /// <summary>Whether it forbids direct paths.</summary>

@@ -4,7 +4,7 @@ using System.Text.Json.Serialization;
 
 namespace Fabric.Kubernetes;
 
-/// <summary>Keeps a field that is a number or a name as text.</summary>
+/// <summary>Maps a Kubernetes IntOrString field, such as a port's number or name, to a string.</summary>
 public sealed class IntOrStringConverter : JsonConverter<string>
 {
     public override string? Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>

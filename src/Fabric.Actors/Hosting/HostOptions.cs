@@ -1,6 +1,6 @@
 namespace Fabric.Actors;
 
-/// <summary>The writer's identity and the host's limits.</summary>
+/// <summary>Options of the host that runs the entity actors: its identity as a journal writer, and its limits.</summary>
 public sealed record HostOptions
 {
     public const int DefaultSnapshotEvery = 256;

@@ -32,7 +32,7 @@ public abstract record AppendOutcome
     /// <param name="FirstOrdering">The first event's position in the node journal; 0 in a cluster journal.</param>
     public sealed record Appended(StreamHead Head, long FirstOrdering) : AppendOutcome;
 
-    /// <summary>Another writer came first: nothing of this append is in the journal.</summary>
+    /// <summary>Another writer appended to the stream first: nothing of this append is in the journal.</summary>
     public sealed record Conflict(StreamHead Head) : AppendOutcome;
 
     /// <summary>The append may or may not be in the journal. It is there if the stream has its commit id.</summary>

@@ -76,7 +76,7 @@ public sealed class JournalPlugin : ActorBase
         }
     }
 
-    /// <returns>The sequence number before the events, and the first event's ordering.</returns>
+    /// <returns>The sequence number before the events, and the first event's position in the node journal.</returns>
     private static async Task<(long After, long Ordering)> AppendWithRetryAsync(ImmutableArray<NewEvent> events, EntitySlot slot)
     {
         var (host, journal) = (slot.Host, slot.Kind.Journal);
@@ -176,7 +176,7 @@ public sealed class JournalPlugin : ActorBase
         {
             await host.ReadAsync(slot, async () =>
             {
-                // The head may be ahead of what was read: another writer came in between, or events are missing.
+                // The stream's head (its last sequence number) may be ahead of what was read: another writer appended meanwhile, or events are missing.
                 long? last = null;
                 for (; last is null || next <= last; last = (await journal.ReadHeadAsync(slot.Id, host.Stopping)).LastSequenceNr)
                 {

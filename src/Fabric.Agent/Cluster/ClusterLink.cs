@@ -11,7 +11,7 @@ using Microsoft.Extensions.Logging;
 namespace Fabric.Agent.Cluster;
 
 /// <summary>Connects this node to the cluster store: it maintains the node's membership, and follows the cluster's event streams.</summary>
-/// <param name="local">The parts of this node that the cluster's streams act on.</param>
+/// <param name="local">The agent's components that apply cluster events to this node.</param>
 /// <param name="kubernetes">Null outside Kubernetes.</param>
 /// <param name="onPodCidrsConfirmed">Called on the loop once this node has read and applied its pod CIDRs from the store.</param>
 /// <remarks>
@@ -198,13 +198,13 @@ public sealed class ClusterLink(
     }
 }
 
-/// <summary>The host functions that the cluster code needs.</summary>
+/// <summary>Gives the cluster code access to the cluster store and to the state on this node's disk.</summary>
 /// <param name="OpenStore">Fails with <see cref="JournalException"/> while the store can't be reached.</param>
-/// <param name="RaiseIncarnation">Stores a higher incarnation; fails with <see cref="IOException"/>.</param>
+/// <param name="RaiseIncarnation">Stores a higher incarnation (the agent's start counter); fails with <see cref="IOException"/>.</param>
 /// <param name="MarkCidrsConfirmed">Records that the store has confirmed this node's pod CIDRs since the host booted.</param>
 public sealed record ClusterAccess(Func<IClusterStore> OpenStore, Action<long> RaiseIncarnation, Action MarkCidrsConfirmed, ICheckpointStore Checkpoints);
 
-/// <summary>The parts of this node that the cluster's streams act on.</summary>
+/// <summary>The agent's components that apply cluster events to this node.</summary>
 public sealed record LocalNodeServices(
     EntityHost Host, NodeProjection Projection, StoreConnectivity Connectivity, MembershipStatus MembershipStatus, PodCidrReconciler PodCidrs,
     NetworkReconciler Networks);

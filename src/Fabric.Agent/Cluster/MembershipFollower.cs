@@ -4,8 +4,8 @@ using Fabric.Messages;
 
 namespace Fabric.Agent.Cluster;
 
-/// <summary>Follows the cluster's membership, and passes this node's status on to its parts.</summary>
-/// <remarks>All membership events are copied, so each node can show a member's history even without the store.</remarks>
+/// <summary>Follows the cluster's membership, and notifies the agent's components of this node's membership status.</summary>
+/// <remarks>All membership events are copied into the node's journal, so it can show any member's history without the cluster store.</remarks>
 public sealed class MembershipFollower(NodeParameters node, MembershipStatus status, ClusterParticipant participant, JournalFormatUpgrader upgrader)
     : StreamFollower<Membership.State>(new Membership(), Membership.Id(node.Options.ClusterName), FollowedStreams.Membership)
 {

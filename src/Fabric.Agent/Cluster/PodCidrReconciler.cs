@@ -28,7 +28,7 @@ public sealed class PodCidrReconciler(
     }
 
     /// <summary>
-    /// Opens the pools with the node's blocks, and configures the bridge with them. A repeat changes nothing. Steps that the journal refuses are retried once
+    /// Opens an address pool for each pod CIDR, and configures the bridge with the CIDRs. Idempotent. Steps that the journal refuses are retried once
     /// it is writable.
     /// </summary>
     public async Task AdoptAsync(ImmutableArray<Cidr> cidrs, CorrelationId correlation, Causation? cause)
@@ -54,7 +54,7 @@ public sealed class PodCidrReconciler(
         }
     }
 
-    /// <summary>Called when the cluster has reclaimed the blocks. New pods get no addresses from them; existing pods keep theirs.</summary>
+    /// <summary>Called when the cluster has reclaimed the CIDRs. New pods get no addresses from them; existing pods keep theirs.</summary>
     public Task WithdrawAsync(string reason, Causation? cause)
     {
         var cidrs = projection.State.PodCidrs;
@@ -72,10 +72,10 @@ public sealed class PodCidrReconciler(
     public bool IsRestarting { get; set; }
 
     /// <summary>
-    /// Releases the blocks of a drained node without attachments. The release is on disk before this returns: the cluster then frees the blocks, and this node
+    /// Releases the CIDRs of a drained node without attachments. The release is on disk before this returns: the cluster then frees the CIDRs, and this node
     /// must not use them after a restart.
     /// </summary>
-    /// <returns>Whether the node no longer uses the blocks.</returns>
+    /// <returns>Whether the node no longer uses the CIDRs.</returns>
     public async Task<bool> TryLeaveAsync()
     {
         if (IsRestarting || !membership.IsDrained || !projection.State.Ports.IsEmpty)
@@ -88,7 +88,7 @@ public sealed class PodCidrReconciler(
         }
         foreach (var pool in node.PoolsFor(projection.State.PodCidrs))
         {
-            // The pool decides: an ADD in progress either holds an address or finds the pool closed.
+            // The pool's actor resolves the race: an ADD in progress either holds an address or finds the pool closed.
             if (await host.AskAsync(pool, new AddressPool.Command.Close("drained, and the agent leaves"),
                     new AskContext(CorrelationId.None, LeaveTimeout)) is not AskResult.Replied and var result)
             {

@@ -5,7 +5,7 @@ using Fabric.Messages.Cni;
 namespace Fabric.Agent.CniSpec;
 
 /// <summary>Every error that the agent returns to a runtime. This is the single source for docs/reference/cni.md.</summary>
-/// <remarks>Each message says what was wrong, with which value, and what to do about it.</remarks>
+/// <remarks>A leading number in a summary is the CNI error code. Each message says what was wrong, with which value, and what to do about it.</remarks>
 public static class CniErrors
 {
     /// <summary>1: Fabric supports none of the configuration's versions.</summary>
@@ -61,11 +61,11 @@ public static class CniErrors
     public static CniError TryAgainLater(string condition, CorrelationId correlation) =>
         Create(CniErrorCode.TryAgainLater, condition + "; try again later", correlation);
 
-    /// <summary>50: STATUS, ADD can't be served.</summary>
+    /// <summary>50: the response to STATUS when ADD can't be served.</summary>
     public static CniError NotAvailable(string reason, CorrelationId correlation) =>
         Create(CniErrorCode.NotAvailable, "new pods can't be attached: " + reason, correlation);
 
-    /// <summary>51: STATUS, ADD can't be served and existing pods are affected too.</summary>
+    /// <summary>51: the response to STATUS when ADD can't be served and existing pods are affected too.</summary>
     public static CniError NotAvailableAndImpaired(string reason, CorrelationId correlation) => Create(
         CniErrorCode.NotAvailableAndImpaired,
         "new pods can't be attached, and existing pods may have lost connectivity: " + reason,

@@ -6,7 +6,7 @@ using Fabric.Messages.Cni;
 
 namespace Fabric.Agent.CniSpec;
 
-/// <summary>Reads a network configuration as Fabric's own. A feature registers a subclass for another plugin's type, and overrides what differs.</summary>
+/// <summary>Parses a CNI network configuration in Fabric's format. Features register subclasses for the formats of other CNI plugins.</summary>
 /// <remarks>Has no state, and is called on any thread. An invalid key is a <see cref="CniJsonException"/>.</remarks>
 public class ConfigurationReader
 {

@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.Agent.Endpoints;
 
-/// <summary>The admin routes that read the node's journal: its events, a copy of it, and its comparison with the live node.</summary>
+/// <summary>The admin routes that list the node journal's events, export the journal, and verify it against Open vSwitch and the kernel.</summary>
 /// <param name="verifier">Null if there is nothing to compare with.</param>
 public sealed class JournalRoutes(NodeReader reader, INodeJournal journal, Verifier? verifier, TimeProvider time) : IAdminRoutes
 {

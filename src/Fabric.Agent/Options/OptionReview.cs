@@ -25,7 +25,7 @@ public sealed record OptionReview(NodeOptions Effective, ImmutableArray<string> 
     public static bool NarrowsServiceCidrs(NodeOptions desired, NodeState state) =>
         (state.Bridge.Configured?.ServiceCidrs ?? []).Any(before => !desired.ServiceCidrs.Any(c => c.Contains(before)));
 
-    /// <returns>Null if the options have the peers' overlay, or confirm the change.</returns>
+    /// <returns>Why the overlay options are refused; null if they match the other nodes', or --confirm-change lists the differences.</returns>
     public static string? OverlayFault(NodeOptions options, OverlaySettings peers) =>
         UnconfirmedChangeFault(options, [.. OverlaySettings.Of(options).ChangesFrom(peers)], $"would cut this node off from the others, which use {peers}");
 

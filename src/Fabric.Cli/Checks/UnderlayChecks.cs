@@ -6,7 +6,7 @@ namespace Fabric.Cli;
 /// <summary>A node, with its host-network test pod and its underlay addresses and ports.</summary>
 internal sealed record UnderlayHost(string Node, TemporaryPod Pod, NodeUnderlay Underlay);
 
-/// <summary>Before the installation: opens the agent's ports on each node, and sends to those of the next node.</summary>
+/// <summary>Checks before installation that the agent's ports are free and reachable: each node listens on them, and probes the next node.</summary>
 internal sealed class UnderlayChecks(CheckRun run)
 {
     private const string OverlayPort = "overlay-port", PathMtu = "underlay-mtu";

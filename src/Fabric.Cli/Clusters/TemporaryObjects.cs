@@ -43,11 +43,11 @@ internal sealed class TemporaryObjects : IAsyncDisposable
 
     public string Namespace => _podSecurity is null ? AgentPods.Namespace : _runName;
 
-    /// <summary>Creates a set for <see cref="PodSpecs.Restricted"/> pods, in a new namespace.</summary>
+    /// <summary>An instance for <see cref="PodSpecs.Restricted"/> pods, in a new namespace.</summary>
     public static TemporaryObjects Restricted(Kubectl kubectl, Installation installation, CancellationToken interrupted) =>
         new(kubectl, installation, "restricted", interrupted);
 
-    /// <summary>Creates a set for <see cref="PodSpecs.HostNetwork"/> pods. If Fabric is installed, it uses Fabric's namespace, which admits them.</summary>
+    /// <summary>An instance for <see cref="PodSpecs.HostNetwork"/> pods. If Fabric is installed, it uses Fabric's namespace, which admits them.</summary>
     public static TemporaryObjects Privileged(Kubectl kubectl, Installation installation, CancellationToken interrupted) =>
         new(kubectl, installation, installation.IsInstalled ? null : "privileged", interrupted);
 

@@ -8,7 +8,7 @@ namespace Fabric.Cli;
 /// <summary>Searches several nodes for the pods that have had an address, because a pod CIDR can pass from a deleted node to a new one.</summary>
 internal static class IpHistoryQuery
 {
-    /// <summary>Everything that the nodes' own journals and the archive have.</summary>
+    /// <summary>The whole time range of the nodes' journals and of the history server's archive.</summary>
     public static HistoryRange FullRange { get; } = new(DateTimeOffset.UnixEpoch.AddDays(1), OnlyFile: Path.GetFileName(HistoryOptions.DefaultJournal));
 
     public static async Task<IpHistoryResult> SearchJournalsAsync(IpAddress address, IEnumerable<string> journals, CancellationToken cancellationToken) =>

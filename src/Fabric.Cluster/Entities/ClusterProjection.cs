@@ -5,7 +5,7 @@ using Fabric.Messages;
 namespace Fabric.Cluster;
 
 /// <summary>Follows one cluster stream until cancelled: first its snapshot, then its events in order, then new events.</summary>
-/// <remarks>It resumes after a store outage. Each enumeration follows the stream independently. Used on one event loop.</remarks>
+/// <remarks>It resumes after a store outage. Each enumeration follows the stream independently. Not thread-safe: use it on one event loop.</remarks>
 public sealed class ClusterProjection<TState>(
     IEntity<TState> entity, PersistenceId id, IClusterStore store, EventCatalog catalog, TimeProvider time)
     where TState : class
@@ -83,7 +83,7 @@ public sealed class ClusterProjection<TState>(
                 {
                     if (e.IsIncomplete)
                         Replica?.RequireFullCheck();
-                    // Reading the head again shows when the store is back, even if nothing happens in the stream.
+                    // Reading the last sequence number again shows when the store is back, even if nothing happens in the stream.
                     (watch, end, caughtUp, isVerified) = (null, null, false, false);
                     step = new ProjectionStep<TState>.Interrupted(e.Reason);
                 }
@@ -132,7 +132,7 @@ public abstract record ProjectionStep<TState>
     {
         public Hlc Hlc { get; init; }
 
-        /// <summary>Null for an ordinary snapshot.</summary>
+        /// <summary>Set if a node wrote this snapshot to restore the stream from its replica; otherwise null.</summary>
         public StreamRebuilt? Rebuilt { get; init; }
     }
 

@@ -4,7 +4,7 @@ using static Fabric.Cluster.LeaderTerm;
 
 namespace Fabric.Cluster;
 
-/// <summary>Turns the nodes' leases into members, removes those that are gone, and finalizes an upgrade.</summary>
+/// <summary>Runs on the leader: derives cluster membership from the nodes' leases, removes dead or deleted nodes, and finalizes upgrades.</summary>
 internal sealed class MembershipController(LeaderTerm term, SingletonLeaseRecord self, NodeLeases nodeLeases)
 {
     // The retry delay after a failed Kubernetes request. The other reconciliation steps do not wait for it.

@@ -1,6 +1,9 @@
 namespace Fabric.Cluster;
 
-/// <summary>Merges the pod CIDRs of a replica and of the store. If a block has two owners, the replica's owner wins, because it was first.</summary>
+/// <summary>
+/// Merges a node's replica of the pod CIDR assignments into a cluster store that has lost data. If a CIDR has two owners, the replica's wins, because it was
+/// assigned first.
+/// </summary>
 internal static class PodCidrMerge
 {
     public static PodCidr.State Merge(StateMerge<PodCidr.State> merge)
@@ -12,7 +15,7 @@ internal static class PodCidrMerge
             : $"pod CIDR {string.Join(", ", kept.Cidrs.Intersect(lost.Cidrs))} was assigned to node {kept.Node} and to node {lost.Node}; "
                 + $"{kept.Node} keeps it: recreate the pods on {lost.Node}");
 
-        // The store may have been started again with another block size, and such blocks can overlap without being equal.
+        // The store may have been reinitialized with another per-node prefix length, and such CIDRs can overlap without being equal.
         foreach (var assignment in source == PodCidr.SourceFabric ? assigned.Values : [])
         {
             if (assignment.Cidrs.All(c => ranges.Any(r => r.Cidr.Contains(c) && r.NodePrefixLength == c.PrefixLength)))

@@ -6,7 +6,7 @@ public interface ISingletonController
     /// <summary>Watches the controller's inputs until cancelled, and raises <see cref="LeaderTerm.Changed"/> to trigger reconciliation.</summary>
     Task WatchAsync(CancellationToken cancellationToken);
 
-    /// <summary>Runs in each reconciliation round, after members, pod CIDRs and the default mesh are up to date. Must be idempotent.</summary>
+    /// <summary>Runs in each reconciliation round, after members, pod CIDRs and the default network's tunnel mesh are up to date. Must be idempotent.</summary>
     /// <returns>The requeue delay; null to wait for the next change.</returns>
     Task<TimeSpan?> ReconcileAsync(CancellationToken cancellationToken);
 }

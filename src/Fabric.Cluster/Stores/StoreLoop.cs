@@ -3,7 +3,7 @@ using Fabric.Actors;
 namespace Fabric.Cluster;
 
 /// <summary>Runs a cluster store's calls on one event loop, applies their timeouts, and cancels them when the store is closed.</summary>
-/// <param name="store">Its name in messages.</param>
+/// <param name="store">The store's name, for error messages.</param>
 /// <param name="loop">Null creates a dedicated event loop.</param>
 /// <param name="onUnhandled">Receives the unhandled exceptions of the dedicated loop.</param>
 /// <param name="explain">Returns a message for operators, or null if the exception is not a store failure.</param>

@@ -102,7 +102,10 @@ public sealed class ClusterHistory : IDisposable
     /// <returns>Null if the caller should query the agent instead.</returns>
     public Task<RestoredNode?> RestoreAsync(NodeName node) => RestoreAsync(node, hasAgentFailed: _restored.ContainsKey((node, true)));
 
-    /// <summary>Restores a node's files after a request to its agent has failed. A running agent's long responses are lost if the MTU is wrong.</summary>
+    /// <summary>
+    /// Restores a node's files from the archive after a request to its agent has failed. That can happen although the agent runs: a wrong MTU drops only long
+    /// responses.
+    /// </summary>
     /// <returns>Null if the archive does not have it either.</returns>
     public Task<RestoredNode?> RestoreAfterFailureAsync(NodeName node) => RestoreAsync(node, hasAgentFailed: true);
 

@@ -20,7 +20,7 @@ public static class PeerFlows
     {
         ArgumentNullException.ThrowIfNull(network);
         ArgumentNullException.ThrowIfNull(peer);
-        // Each of the kernel's VXLAN devices carries only the pods of its own IP family.
+        // A peer that uses kernel VXLAN devices, as flannel does, has one per IP family. Each carries only that family's pod traffic.
         if (peer is { VtepMacs: { } macs, Vteps.Length: > 1 })
         {
             return [.. peer.Vteps.Zip(macs).SelectMany(device => For(network, peer with
@@ -36,14 +36,14 @@ public static class PeerFlows
         return flows.ToImmutable();
     }
 
-    /// <summary>Accepts a peer's tunnel packets with an inner source in this block.</summary>
+    /// <summary>Accepts a peer's tunnel packets with an inner source in this CIDR.</summary>
     public static IEnumerable<Flow> IngressFlows(NetworkParameters network, Peer peer, Cidr block, Cookie cookie) =>
         InboundVtepPair(network, peer).Select(pair =>
             Flow(cookie, PipelineTable.Classifier, FlowPriority.Classifier.KnownSource,
                 MatchOuter(Match.Any.From(network.TunnelPort).TunId(peer.Key ?? network.Vni.Value), pair.Vtep, pair.LocalVtep).From(block),
                 [.. Classify(network, PacketSource.Tunnel, PipelineTable.Conntrack)]));
 
-    /// <summary>Tunnels the packets for this block to a peer.</summary>
+    /// <summary>Tunnels the packets for this CIDR to a peer.</summary>
     public static IEnumerable<Flow> EgressFlows(NetworkParameters network, Peer peer, Cidr block, Cookie cookie)
     {
         // Packets from a tunnel must not be relayed to another peer. Routed networks therefore match only local pods' packets. Within a single
@@ -61,7 +61,7 @@ public static class PeerFlows
     /// The VTEP pair that the peer uses to send here: the first that <see cref="VtepPairs"/> returns on the peer. Empty without a common IP family.
     /// </summary>
     /// <remarks>
-    /// If Classifier matches tunnel addresses of both families, Open vSwitch puts both into the mask of each datapath flow. The kernel refuses these, and
+    /// If the Classifier table matches tunnel addresses of both families, Open vSwitch puts both into each datapath flow's mask. The kernel refuses these, and
     /// every packet from the tunnel takes the slow path.
     /// </remarks>
     public static IEnumerable<(IpAddress Vtep, IpAddress LocalVtep)> InboundVtepPair(NetworkParameters network, Peer peer) =>

@@ -43,11 +43,13 @@ public sealed class FlowPlan(IEnumerable<IFlowSource> sources)
     internal IEnumerable<IRefusalSource> RefusalSources => Sources.OfType<IRefusalSource>();
 
     /// <summary>
-    /// The ports whose flows must be removed while these parts are refused. Deletions succeed even in a full table, so this always isolates the pod.
+    /// The ports whose flows must be removed, because Open vSwitch refused policy flows that protect their pods. Deletions succeed even in a full table, so
+    /// this always isolates the pod.
     /// </summary>
     internal IEnumerable<PersistenceId> PortsBlockedBy(IEnumerable<RefusedPart> parts) =>
         parts.SelectMany(part => RefusalSources.SelectMany(source => source.UnprotectedAttachments(part))).Distinct().Select(Port.Id);
 
+    /// <summary>Whether the owner's flows enforce network policies.</summary>
     internal bool IsFilter(PersistenceId owner) => RefusalSources.Any(source => source.IsFilter(owner));
 
     /// <summary>The desired flows by owner. An owner whose input is unchanged since the last call keeps the same array instance.</summary>

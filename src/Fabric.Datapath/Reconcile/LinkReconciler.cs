@@ -9,8 +9,8 @@ namespace Fabric.Datapath.Reconcile;
 
 /// <summary>Repairs drift on the host ends of pods' links.</summary>
 /// <remarks>
-/// Lives on the event loop. Changes by a firewall's reload, by NetworkManager or by hand are repaired soon after the kernel reports them. An event of
-/// the port says what was found.
+/// Lives on the event loop. Changes by a firewall's reload, by NetworkManager or by hand are repaired soon after the kernel reports them. An event in
+/// the port's journal stream records each repair.
 /// </remarks>
 public sealed class LinkReconciler(IKernel kernel, NodeProjection projection, IEntityHost host, TimeProvider time, ILogger<LinkReconciler> log)
 {

@@ -91,7 +91,7 @@ public sealed class Reconciler
     /// <summary>Whether the paths to peers are watched by BFD.</summary>
     public bool UsesBfd { get; init; }
 
-    /// <summary>How often the bridge's flows are read and compared even if nothing has happened.</summary>
+    /// <summary>The interval between audits, which dump the bridge's flows and check them for drift even if nothing has happened.</summary>
     public TimeSpan AuditInterval { get; init; } = TimeSpan.FromSeconds(30);
 
     public void Wake() => _wake.Set();
@@ -100,7 +100,7 @@ public sealed class Reconciler
     public void OnLinkAdded(InterfaceName name)
     {
         _ports.OnLinkAdded(name);
-        // Don't leave this to the next pass: Open vSwitch takes longest for a port, and a bundle may be under way now.
+        // Don't leave this to the next pass: adding the port is the slowest step, and the current pass may be waiting for a flow bundle.
         if (IsInSync)
             _ports.StartAdding(_stoppingToken);
         Wake();
@@ -135,7 +135,7 @@ public sealed class Reconciler
         !_projection.State.Ports.TryGetValue(attachment, out var port) || port.Stage != PortStage.Unplumbing && !IsDetachedEarly(attachment)
         || _connections.HasFlushed(port);
 
-    /// <summary>Completes once the attachment's port is open with its number and its flows are confirmed.</summary>
+    /// <summary>Completes once the attachment's port is open with its OpenFlow port number and its flows are confirmed.</summary>
     /// <exception cref="SwitchException">Open vSwitch could not open the device, or refused the flows.</exception>
     /// <exception cref="OperationCanceledException">The attachment is not wanted any more.</exception>
     public Task<SwitchPort> WhenForwardingAsync(AttachmentId attachment, CancellationToken cancellationToken) =>

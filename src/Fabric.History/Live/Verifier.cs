@@ -18,7 +18,7 @@ public sealed class Verifier(string journal, string database, string runDirector
     /// <exception cref="HistoryException">The journal has no bridge configuration, or Open vSwitch or the kernel can't be queried.</exception>
     public async Task<Verification> VerifyAsync(CancellationToken cancellationToken)
     {
-        // Skip causes in the first pass: its differences are never shown, and finding a cause may scan the whole journal.
+        // Don't look up the event behind each difference in the first pass: its differences are never shown, and a lookup may scan the whole journal.
         var (result, delay) = await CompareAsync(withCauses: false, cancellationToken);
         if (delay > TimeSpan.Zero && !result.Differences.IsEmpty)
             await Task.Delay(delay, time, cancellationToken);

@@ -96,8 +96,8 @@ public sealed class Timelines(NodeHistory history)
         yield return (at, NameOf(e.Event), e.Ordering, e.Event.Describe());
     }
 
-    /// <summary>Finds the feature events about the pod during one attempt.</summary>
-    /// <param name="next">The ordering at which the next attempt begins.</param>
+    /// <summary>Finds the events that features (such as network policy) recorded about the pod during one attempt.</summary>
+    /// <param name="next">The journal position at which the next attempt begins.</param>
     private async Task<IEnumerable<RecordedEvent>> FindFeatureEventsAsync(
         List<RecordedEvent> events, ObjectRef? pod, long next, CancellationToken cancellationToken)
     {
@@ -109,7 +109,7 @@ public sealed class Timelines(NodeHistory history)
     }
 
     /// <summary>The OpenFlow bundles that changed the attachment's flows during these events or shortly after.</summary>
-    /// <param name="next">The ordering at which the next attempt begins.</param>
+    /// <param name="next">The journal position at which the next attempt begins.</param>
     private async Task<List<RecordedEvent>> FindBundlesAsync(
         AttachmentId attachment, List<RecordedEvent> events, long next, CancellationToken cancellationToken)
     {

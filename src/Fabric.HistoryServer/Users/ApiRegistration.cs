@@ -9,7 +9,7 @@ using Microsoft.Extensions.Logging;
 namespace Fabric.HistoryServer;
 
 /// <summary>Keeps the server's APIService registered, and reloads the API server's front proxy settings.</summary>
-/// <remarks>The agents' leader deletes an unavailable APIService, so the Helm chart can't manage it.</remarks>
+/// <remarks>The Helm chart can't manage the APIService, because the leader of the node agents deletes it when the history server is unavailable.</remarks>
 internal sealed partial class ApiRegistration(IKubernetesApi api, ServerOptions options, ServerMetrics metrics, TimeProvider time, ILogger<ApiRegistration> log)
     : BackgroundService
 {

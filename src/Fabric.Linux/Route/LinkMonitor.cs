@@ -52,7 +52,7 @@ public sealed class LinkMonitor : IDisposable
         {
             try
             {
-                // Each new pod has a monitor that mostly waits, so it holds no buffer meanwhile.
+                // Peek before renting a buffer: each new pod has a monitor (for MAC changes) that is idle most of the time.
                 await _socket.ReceiveAsync(probe, SocketFlags.Peek, cancellation).ConfigureAwait(false);
                 using var buffer = MemoryPool<byte>.Shared.Rent(DatagramBytes);
                 var length = await _socket.ReceiveAsync(buffer.Memory, SocketFlags.None, cancellation).ConfigureAwait(false);
@@ -123,7 +123,7 @@ public sealed record LinkChange
     /// <summary>A new alias, at most 255 bytes; empty removes it.</summary>
     public string? Alias { get; init; }
 
-    /// <summary>A new group.</summary>
+    /// <summary>A new link group (IFLA_GROUP).</summary>
     public uint? Group { get; init; }
 
     /// <summary>The index of the new master device, such as a bridge or bond; 0 detaches the link from its master.</summary>

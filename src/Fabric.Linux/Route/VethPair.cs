@@ -23,9 +23,9 @@ public sealed record VethPair
     /// <summary>The MTU of both ends, 68–65535 bytes; null: 1500.</summary>
     public int? MtuBytes { get; init; }
 
-    /// <summary>The group of this end.</summary>
+    /// <summary>The link group (IFLA_GROUP) of this end.</summary>
     public uint Group { get; init; }
 
-    /// <summary>The group of the other end.</summary>
+    /// <summary>The link group (IFLA_GROUP) of the other end.</summary>
     public uint PeerGroup { get; init; }
 }

@@ -14,10 +14,10 @@ public static class AdminPaths
     public const string Members = "/v1/members";
     public const string Networks = "/v1/networks";
 
-    /// <summary>Takes <c>network</c>: a virtual network instead of the default one.</summary>
+    /// <summary>The query takes <c>network</c>: a virtual network instead of the default one.</summary>
     public const string Mesh = "/v1/mesh";
 
-    /// <summary>Takes <c>of</c>, which filters the interfaces by name (<see cref="PortEntry.MatchesName"/>).</summary>
+    /// <summary>The query takes <c>of</c>, which filters the interfaces by name (<see cref="PortEntry.MatchesName"/>).</summary>
     public const string Ports = "/v1/ports";
     public const string Ips = "/v1/ips";
     public const string Flows = "/v1/flows";
@@ -41,15 +41,17 @@ public static class AdminPaths
     /// <summary>Has no parameters. Afterwards, no node can roll back to the previous release.</summary>
     public const string FinalizeUpgrade = "/v1/upgrade/finalize";
 
-    /// <summary>Takes <c>cidr</c> and <c>nodePrefixLength</c>.</summary>
+    /// <summary>The query takes <c>cidr</c> and <c>nodePrefixLength</c>.</summary>
     public const string AddCidr = "/v1/cidrs/add";
 
-    /// <summary>Takes <c>network</c> and <c>subnet</c>, and <c>gateway</c>, <c>exclude</c>, <c>vni</c>, <c>blockPrefixLength</c>, <c>routed</c>.</summary>
+    /// <summary>
+    /// The query takes <c>network</c> and <c>subnet</c>, and <c>gateway</c>, <c>exclude</c>, <c>vni</c>, <c>blockPrefixLength</c>, <c>routed</c>.
+    /// </summary>
     public const string CreateNetwork = "/v1/networks/create";
 
-    /// <summary>Takes <c>network</c>.</summary>
+    /// <summary>The query takes <c>network</c>.</summary>
     public const string DeleteNetwork = "/v1/networks/delete";
 
-    /// <summary>Takes <c>keep</c> and <c>maxSize</c>, which default to the agent's options.</summary>
+    /// <summary>The query takes <c>keep</c> and <c>maxSize</c>, which default to the agent's options.</summary>
     public const string CompactJournal = "/v1/journal/compact";
 }

@@ -9,7 +9,7 @@ public sealed record IpsResult(DateTimeOffset At, NodeName Node, long Ordering, 
     : IPointInTimeResult;
 
 /// <summary>One address pool.</summary>
-/// <param name="Cidr">Null until the node has a block.</param>
+/// <param name="Cidr">The pool's block: the CIDR that it allocates from. Null until the cluster has assigned one to the node.</param>
 /// <param name="Used">The number of allocated addresses, including those from a previous block.</param>
 /// <param name="Free">The number of addresses that can be allocated now, capped at <see cref="long.MaxValue"/>.</param>
 /// <param name="Quarantined">The number of quarantined addresses. They were released recently, so the pool prefers others.</param>

@@ -34,7 +34,7 @@ public sealed class EventCatalog
 
     public IEnumerable<string> Manifests => _byManifest.Keys.Order(StringComparer.Ordinal);
 
-    /// <summary>The highest level of all manifests, which each member declares to the cluster (<see cref="FormatLevel"/>).</summary>
+    /// <summary>The highest level (storage format version) of all manifests. Each node reports it to the cluster (<see cref="FormatLevel"/>).</summary>
     public int Level { get; }
 
     /// <summary>A catalog that reads all that this one reads, and writes <typeparamref name="T"/> under the new manifest once its level is allowed.</summary>

@@ -1,6 +1,6 @@
 namespace Fabric.Messages;
 
-/// <summary>What a feature adds to the core. Each extension point of the core derives from it.</summary>
+/// <summary>The base of all extension point interfaces, through which features (such as policies or BGP) plug into the core.</summary>
 /// <remarks>A contribution has no state: one object serves all threads, and all nodes of a simulation.</remarks>
 public interface IContribution;
 

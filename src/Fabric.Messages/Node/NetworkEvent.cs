@@ -16,7 +16,7 @@ public abstract record NetworkEvent : IEvent
 
     /// <summary>The node takes part in the network. The event replaces what was known of the network on this node.</summary>
     /// <param name="ConntrackZone">The network's zone on this node, 1–65535. Routed networks share one; others have one of their own.</param>
-    /// <param name="Blocks">The blocks that this node's pods get addresses from; one for each subnet, IPv4 first, and then those added later.</param>
+    /// <param name="Blocks">The CIDRs that this node's pods get addresses from; one for each subnet, IPv4 first, and then those added later.</param>
     /// <param name="Uplink">The interface to the network's hosts outside the cluster; null if this node has none.</param>
     /// <param name="IsRouted">Whether traffic is routed between this network and all other routed networks.</param>
     /// <param name="Transits">The pods on any node that forward this network's traffic for a service chain; null if there are none.</param>

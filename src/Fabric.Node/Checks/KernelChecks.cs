@@ -37,7 +37,8 @@ internal static class KernelChecks
                 "install your distribution's extra kernel modules"
                 + (featureModules.IsEmpty ? ", or set options.datapath-type=netdev for the userspace datapath" : ""));
 
-        // Built-in code has a folder in /sys/module only if it has parameters, as the tunnels do, and such a kernel may have no /lib/modules.
+        // A built-in module appears in /sys/module only if it has parameters, as the tunnel modules do, and /lib/modules may be missing. So detect the others
+        // by their generic netlink family.
         bool IsBuiltIn(string module) => module == "openvswitch" ? hasFamily("ovs_datapath") : featureModules.Contains(module) && hasFamily(module);
     }
 

@@ -6,7 +6,7 @@ using System.Threading.Channels;
 namespace Fabric.Ovs.Ovsdb;
 
 /// <summary>
-/// One connection to the server, with a pump for each direction. It does not interpret the messages.
+/// One connection to the server, with a read loop and a write loop. It does not interpret the messages.
 /// </summary>
 /// <remarks>
 /// The directions must not wait for each other. ovsdb-server stops reading from a client that does not read, so a loop
@@ -60,7 +60,7 @@ internal sealed class OvsdbSession : IDisposable
         return cause;
     }
 
-    /// <summary>Ends both pumps; <see cref="RunAsync"/> then closes the socket.</summary>
+    /// <summary>Ends both loops; <see cref="RunAsync"/> then closes the socket.</summary>
     public void Dispose() => _closing.Cancel();
 
     /// <summary>Closes a session whose <see cref="RunAsync"/> was never called.</summary>

@@ -61,7 +61,7 @@ public sealed class Packet : IEquatable<Packet>
     /// <exception cref="FormatException">The text has another form.</exception>
     public static Packet Parse(string text) => From(Match.Parse(text));
 
-    /// <summary>The packet with another value in a field.</summary>
+    /// <summary>Returns a copy with the field set to the value.</summary>
     /// <exception cref="ArgumentException">The value does not fit.</exception>
     public Packet With(OxmField field, UInt128 value)
     {
@@ -73,7 +73,7 @@ public sealed class Packet : IEquatable<Packet>
         return new Packet(value == 0 ? _values.Remove(field) : _values.SetItem(field, value));
     }
 
-    /// <summary>The packet with other bits in a part of a field.</summary>
+    /// <summary>Returns a copy with the subfield set to the value.</summary>
     /// <exception cref="ArgumentException">The value does not fit.</exception>
     public Packet With(Subfield subfield, UInt128 value)
     {

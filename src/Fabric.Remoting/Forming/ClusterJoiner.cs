@@ -71,7 +71,10 @@ internal sealed class ClusterJoiner(ClusterContext context, AkkaCluster cluster,
         cluster.Join(cluster.SelfAddress);
     }
 
-    /// <summary>Reads the epoch from the actual members' slots, because the seed nodes may have moved to another cluster before they replied.</summary>
+    /// <summary>
+    /// Reads the epoch from the actual members' slots (their leases in the cluster store), because the seed nodes may have moved to another cluster before they
+    /// replied.
+    /// </summary>
     private long EpochOfMembers(ClusterSnapshot snapshot)
     {
         var members = cluster.State.Members.Select(m => (m.Address.ToString(), m.UniqueAddress.Uid)).ToHashSet();

@@ -8,7 +8,7 @@ using Fabric.Messages;
 
 namespace Fabric.Ui.Journals;
 
-/// <summary>The journals of a cluster: this node's from its file, the others' through its agent.</summary>
+/// <summary>Provides the journals of all nodes: it opens the local node's file, and fetches copies of the others through the agent's admin API.</summary>
 internal sealed class ClusterJournals(UiRequest request) : IJournalProvider
 {
     private readonly AgentClient _agent = new(request.AdminSocket);

@@ -10,7 +10,7 @@ using Fabric.Messages;
 
 namespace Fabric.Cluster;
 
-/// <summary>A stream's head as etcd keeps it; never deleted.</summary>
+/// <summary>An event stream's head: the etcd record with its last sequence number, last commit id and current snapshot. Never deleted.</summary>
 /// <param name="Pruned">Events up to this number count as deleted, even if they are still stored.</param>
 /// <param name="Previous">The number of the snapshot before <paramref name="Snapshot"/>; 0 if there is none.</param>
 internal sealed record EtcdHead(

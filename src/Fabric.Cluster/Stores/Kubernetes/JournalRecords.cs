@@ -7,7 +7,7 @@ using Fabric.Messages;
 
 namespace Fabric.Cluster;
 
-/// <summary>Converts between the API's objects and the journal's events and heads, with checksums.</summary>
+/// <summary>Converts between Kubernetes custom resources and a stream's events and head (the record of its last commit and snapshot), with checksums.</summary>
 /// <remarks>
 /// The API server re-serializes all JSON. So an event's JSON is stored as text in a string, which comes back byte for byte and is readable in kubectl.
 /// Where that is impossible, it is stored in base64.

@@ -3,7 +3,10 @@ using Fabric.Messages;
 
 namespace Fabric.Cluster;
 
-/// <summary>Snapshots, pruning and replacement. A snapshot's parts are stored before it becomes the journal's snapshot.</summary>
+/// <summary>
+/// Snapshots, prunes and replaces event streams that are stored in the Kubernetes API. A snapshot is split into parts, one object each. They are written before
+/// the stream's Journal object makes the snapshot current.
+/// </summary>
 internal sealed class KubernetesSnapshots(KubernetesJournals journals, JournalPartStore parts)
 {
     /// <summary>A larger snapshot takes too long to write between two appends to a busy stream.</summary>
@@ -55,7 +58,7 @@ internal sealed class KubernetesSnapshots(KubernetesJournals journals, JournalPa
             }
             if (snapshot.Payload.Length > LargeBytes && snapshot.SequenceNr > head.SnapshotNr)
                 return await SaveLargeAsync(snapshot, cached, cancellationToken);
-            // The parts are written again for each version of the journal, because those for an earlier one may be deleted as garbage.
+            // Rewrite the parts on each attempt: parts written for an earlier version of the Journal object may be garbage-collected.
             var reference = await WriteAsync(parts.Split(snapshot, cached.Version), cancellationToken);
             // The previous snapshot stays until this one has a successor, because the writer may not have read this one back yet.
             var previous = head.SnapshotNr == snapshot.SequenceNr ? head.Previous : head.Snapshot;

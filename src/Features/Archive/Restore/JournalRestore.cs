@@ -3,7 +3,7 @@ using Fabric.Actors;
 
 namespace Fabric.Archive;
 
-/// <summary>Rebuilds a journal file from the records of consecutive segments.</summary>
+/// <summary>Rebuilds a journal file from the records of consecutive segments (archived time slices of a node's history).</summary>
 internal sealed class JournalRestore(string path) : IDisposable
 {
     private readonly JournalBuilder _builder = new(path);
@@ -17,7 +17,7 @@ internal sealed class JournalRestore(string path) : IDisposable
             return;
         switch (kind)
         {
-            // Each hour repeats the last event of the previous one.
+            // Skip duplicates: each hour's segments start by repeating the previous hour's last event.
             case JournalRecords.Event when !(number <= _end?.Ordering):
                 _builder.AddEvent(JournalRecords.ReadEvent(number, value));
                 _droppedThrough = Math.Min(_droppedThrough, number - 1);

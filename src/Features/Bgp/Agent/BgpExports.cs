@@ -8,7 +8,10 @@ namespace Fabric.Bgp.Agent;
 /// <param name="peers">Null if the host's routing daemon manages the sessions.</param>
 internal sealed class BgpExports(IReadOnlyList<BgpPeer>? peers, KubeRouterSettings kubeRouter)
 {
-    /// <summary>The AS path prepends that take a last-resort route out of ECMP on routers that ignore the graceful shutdown community.</summary>
+    /// <summary>
+    /// Extra AS path prepends for a last-resort route (one from a cordoned node). They take it out of ECMP on routers that ignore the graceful shutdown
+    /// community.
+    /// </summary>
     private const int LastResortPrepend = 3;
 
     private readonly Dictionary<(string Advertisements, bool IsV6, bool IsForKubeRouter, bool IsLastResort), BgpExport?> _cache = [];

@@ -6,7 +6,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.Bgp.Agent;
 
-/// <summary>Reconciles the speaker's sessions and routes with the cluster's BGP objects, and journals the speaker's state.</summary>
+/// <summary>Reconciles the BGP speaker's sessions and routes with the cluster's BGP objects, and journals the speaker's state.</summary>
 /// <remarks>
 /// The speaker is updated before the journal, so a full disk blocks no route. Lives on the event loop; planning and speaker calls run off it.
 /// </remarks>

@@ -62,7 +62,7 @@ internal static class Investigation
         }
     }
 
-    /// <summary>Adds the attempts that the targets' nodes recorded to the routes.</summary>
+    /// <summary>Adds to each route the connection attempts that its targets' nodes recorded.</summary>
     /// <returns>The targets' nodes that have flow records.</returns>
     private static async Task<HashSet<NodeName>> AddArrivalsAsync(EvidenceSource source, IReadOnlyList<ClientRoute> routes)
     {

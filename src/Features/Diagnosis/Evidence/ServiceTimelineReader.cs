@@ -3,7 +3,10 @@ using Fabric.Services;
 
 namespace Fabric.Diagnosis;
 
-/// <summary>Reads one Service's history from a node's journal of evidence or, if that has none, from the journal of Fabric's Service proxy.</summary>
+/// <summary>
+/// Reads one Service's history from the evidence journal that a node keeps for <c>fabric why</c> or, if that does not record Services, from the journal of
+/// Fabric's Service proxy.
+/// </summary>
 internal static class ServiceTimelineReader
 {
     private const int MaxSuggestions = 2000;

@@ -2,15 +2,15 @@ using System.Text.Json.Serialization;
 
 namespace Fabric.Diagnosis;
 
-/// <summary>The kinds of causes that <c>fabric why</c> tells apart.</summary>
+/// <summary>The causes of a failed connection that <c>fabric why</c> tells apart.</summary>
 [JsonConverter(typeof(JsonStringEnumConverter<Cause>))]
 public enum Cause
 {
-    /// <summary>A network policy denies it.</summary>
+    /// <summary>A network policy denies the connection.</summary>
     [JsonStringEnumMemberName("policy")]
     Policy,
 
-    /// <summary>Another flow drops it.</summary>
+    /// <summary>An OpenFlow flow that belongs to no policy drops the packet.</summary>
     [JsonStringEnumMemberName("dropped")]
     Dropped,
 

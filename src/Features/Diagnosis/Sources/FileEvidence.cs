@@ -19,7 +19,7 @@ internal sealed class FileEvidence(Dictionary<NodeName, string> journals, Immuta
         {
             await using var history = await NodeHistory.OpenAsync(path, cancellationToken);
             newest = new[] { newest, history.Extent.LastTime!.Value, RecordedUntil(path) }.Max();
-            // One node's tunnels usually describe all others.
+            // The first journal's tunnel peers usually include all other nodes.
             if (nodes.ContainsKey(node))
                 continue;
             foreach (var discovered in await KnownNode.ReadAsync(node, history, cancellationToken))
@@ -41,7 +41,7 @@ internal sealed class FileEvidence(Dictionary<NodeName, string> journals, Immuta
         }
         catch (JournalException)
         {
-            // Damaged flow records are reported with the attempts.
+            // Damaged flow records are reported later, when the connection attempts are read from them.
             return default;
         }
     }

@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.DomainNames;
 
-/// <summary>The flows that send DNS answers to the agent belong to a pod's port, or to the bridge.</summary>
+/// <summary>Attributes the flows that send DNS answers to the agent. It adds no owners, because each flow belongs to a pod's port or to the bridge.</summary>
 internal sealed class DnsFlowOwner : IFlowOwner
 {
     public FlowKind Kind => DomainNamesFeature.FlowKind;

@@ -20,7 +20,7 @@ internal sealed class EgressTrace : ITraceStep
 
     public Packet AdjustReply(PacketOutcome outcome, Packet sent, Packet reply) => outcome switch
     {
-        // The sender's MAC was only a mark for the host, which replies to the virtual router.
+        // The source MAC only told the host which EgressAddress applies. The host replies to the virtual router's MAC.
         PacketOutcome.ToHost host when DescribeSentToHost(host.Node, sent) is not null => reply.With(OxmField.EthDst, VirtualMac.Value.Bits),
         PacketOutcome.SentToPeer when new Vni((uint)sent[OxmField.TunId]).IsReserved => reply.With(OxmField.TunId, EgressLayout.ReplyKey.Value),
         _ => reply,
@@ -33,7 +33,7 @@ internal sealed class EgressTrace : ITraceStep
         return (sender & ~(ulong)EgressNumber.Max) == EgressLayout.BaseMac.Bits ? DescribeEgressIp(node, (ushort)(sender & EgressNumber.Max), packet) : null;
     }
 
-    /// <summary>The same for a packet that a node sends to the node that holds the egress IP.</summary>
+    /// <summary>Describes the egress IP of a packet that is tunneled to the node holding that IP. The tunnel key identifies the EgressAddress.</summary>
     private static string? DescribeSentToPeer(PastNode node, Packet packet)
     {
         var key = (uint)packet[OxmField.TunId];

@@ -5,7 +5,7 @@ using Fabric.Policy.Agent;
 
 namespace Fabric.FlowRecords.Agent;
 
-/// <summary>Counts the packets that policies drop. Conntrack never has their connections.</summary>
+/// <summary>Counts the packets that policies drop, from rate-limited copies (packet-ins), because conntrack never has their connections.</summary>
 /// <remarks><see cref="Enqueue"/> may be called on any thread, the rest on one at a time.</remarks>
 /// <param name="meterDrops">Reads how many copies the datapath's meter has dropped; null if that fails.</param>
 internal sealed class DeniedPackets(ConnectionSums sums, Func<CancellationToken, Task<ulong?>> meterDrops, TimeProvider time)

@@ -14,7 +14,7 @@ namespace Fabric.FlowRecords.Agent;
 /// Each new connection is counted from its event, however short it is. Packets and bytes come from dumps and from the destroy event, each of which adds
 /// the increase since the last dump. The methods throw <see cref="SystemCallException"/> or <see cref="NetlinkException"/> on kernel errors.
 /// </remarks>
-/// <param name="maxEvents">The limit per second. Above it, the kernel delivers a random sample, which is scaled up.</param>
+/// <param name="maxEvents">The limit of conntrack events per second. Above it, the kernel delivers a random sample, which is scaled up.</param>
 internal sealed class KernelConnections(ConnectionSums sums, OutcomeHints hints, Sysctl settings, int maxEvents, TimeProvider time) : IDisposable
 {
     /// <summary>The limit of connections with tracked counters; about 5 MB. Further connections get their packets and bytes when they end.</summary>
@@ -100,7 +100,7 @@ internal sealed class KernelConnections(ConnectionSums sums, OutcomeHints hints,
             return;
         sums.Add(key, new TrafficCounts(Sampling), _now);
         hints.OnConnectionCreated(key, report.Entry.Original.SourcePort);
-        // Conntrack also picks up running connections.
+        // Conntrack also creates entries for connections that it picks up mid-stream. These are not new attempts.
         if (!report.IsEstablished)
             _attempts.Begin(IdOf(report), Sampling, _now);
     }

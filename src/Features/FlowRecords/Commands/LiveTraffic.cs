@@ -3,7 +3,7 @@ using System.Runtime.CompilerServices;
 namespace Fabric.FlowRecords;
 
 /// <summary>
-/// Follows traffic by repeating one query and reporting the increase in its sums. So a connection counts once, whichever node reports it first.
+/// Follows traffic by repeating one query and reporting the increase in its counters. So a connection counts once, whichever node reports it first.
 /// </summary>
 internal sealed class LiveTraffic(Func<DateTimeOffset, CancellationToken, Task<ClusterTraffic>> querySince, TimeProvider time)
 {

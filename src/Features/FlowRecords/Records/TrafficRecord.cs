@@ -3,7 +3,7 @@ using Fabric.Messages;
 
 namespace Fabric.FlowRecords;
 
-/// <summary>A flow record: the sums of a flow's connections over a time range.</summary>
+/// <summary>A flow record: a flow's connection, packet and byte counts over a time range.</summary>
 /// <param name="Node">The node that recorded it. If both nodes did, the one that gave the verdict.</param>
 /// <param name="Event">The position of that node's journal at <paramref name="Last"/>, as <c>--at '#N'</c> takes it.</param>
 public sealed record TrafficRecord(DateTimeOffset First, DateTimeOffset Last, NodeName Node, long Event, TrafficFlow Flow, TrafficCounts Counts)

@@ -44,7 +44,9 @@ public static class PolicyResults
 
 /// <summary>The Open vSwitch counters of policy flows since the flows were installed.</summary>
 /// <param name="Rules">The packets that each rule has decided, by rule id.</param>
-/// <param name="Pods">The packets of isolated and closed pods that were dropped because no rule allows them. Omits pods without flows on the bridge.</param>
+/// <param name="Pods">
+/// The packets dropped by default deny, for pods that are isolated or whose policies are not known yet. Omits pods without flows on the bridge.
+/// </param>
 public sealed record PolicyCounts(IReadOnlyDictionary<uint, PacketCount> Rules, IReadOnlyDictionary<PodDirection, PacketCount> Pods);
 
 /// <param name="Pod">As <see cref="PodPolicies.Key"/>.</param>

@@ -15,7 +15,7 @@ internal static class ClusterPolicyReader
 {
     public const int MaxPriority = 1000;
 
-    /// <summary>The API allows 25 rules, and 25 elements in each list.</summary>
+    /// <summary>The limit of rules per direction. It is well above the API's own limits of 25 rules, and 25 elements in each list.</summary>
     public const int MaxRules = 60;
     private const int MaxElements = 1000;
 

@@ -29,9 +29,10 @@ internal sealed class PodRules(string ns, string name, NetworkName? network)
     /// <summary>The cached result with the rules' ids; null if it must be rebuilt.</summary>
     public PodPolicies? Cached { get; set; }
 
-    /// <summary>Whether the pod is neither closed nor isolated, and has no rules.</summary>
+    /// <summary>Whether the pod is neither awaiting its policies nor isolated, and has no rules.</summary>
     public bool IsEmpty => !AwaitsPolicies && _ingress.Count == 0 && _egress.Count == 0 && _rules.Count == 0;
 
+    /// <summary>Isolates a pod in both directions until its policies are known.</summary>
     public static PodRules Closed(string ns, string name, NetworkName? network, bool logsDrops) =>
         new(ns, name, network) { AwaitsPolicies = true, LogsDrops = logsDrops };
 

@@ -2,7 +2,10 @@ using System.Collections.Immutable;
 
 namespace Fabric.Policy;
 
-/// <summary>Follows the sets needed to evaluate connections to Services, as long as any policy in the cluster applies to egress.</summary>
+/// <summary>
+/// Subscribes to the address sets (Services and their endpoints) needed to evaluate connections to Services, as long as any policy in the cluster applies to
+/// egress.
+/// </summary>
 /// <remarks>This happens even if no pod on this node is selected, so that the sets are ready for the first one.</remarks>
 internal sealed class UsedServices(RuleSets sets)
 {

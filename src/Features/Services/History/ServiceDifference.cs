@@ -33,7 +33,7 @@ internal sealed class ServiceDifference : IJournalDiffSource
 
     private static StateItem ScopeOf(ServiceState state) => new("services", Scope, "", [("for", EnumNames.Of(state.Scope))], new CauseSelector(default, Scope));
 
-    /// <summary>The frontend, and each of its endpoints if it exists at both moments.</summary>
+    /// <summary>The items to compare for a frontend (one Service port): itself and, if it exists at both moments, each of its endpoints.</summary>
     private static IEnumerable<StateItem> ItemsOf(ServiceFrontend? frontend, ServiceFrontend? other)
     {
         if (frontend is null)

@@ -3,7 +3,7 @@ using Fabric.Messages;
 
 namespace Fabric.VirtualIps.Agent;
 
-/// <summary>Detects whether other nodes may have taken over this node's addresses without its knowledge.</summary>
+/// <summary>Detects whether other nodes may have taken over this node's virtual IPs without its knowledge.</summary>
 /// <remarks>
 /// A takeover is written to the store. If the store is unreachable, the node asks other agents for their state. If they can't reach the store either, no node
 /// can take over addresses, and none moves.

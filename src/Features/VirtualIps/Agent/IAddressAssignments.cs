@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.VirtualIps.Agent;
 
-/// <summary>Reads the cluster's address assignments, and sends this node's reports. Lives on the event loop.</summary>
+/// <summary>Reads which node announces each virtual IP, and sends commands that update those assignments. Lives on the event loop.</summary>
 internal interface IAddressAssignments
 {
     /// <summary>Raised when <see cref="State"/> may have changed.</summary>
@@ -16,7 +16,7 @@ internal interface IAddressAssignments
     /// <summary>Whether the store watch is interrupted.</summary>
     bool IsWatchInterrupted { get; }
 
-    /// <summary>Whether this agent is cut off from the other agents, or is in a small minority. It can't be detected without an agent cluster.</summary>
+    /// <summary>Whether this agent is cut off from the other agents, or is in a small minority. It can't be detected without an Akka cluster.</summary>
     bool IsCutOff { get; }
 
     /// <param name="command">Null to read the state without changing it.</param>

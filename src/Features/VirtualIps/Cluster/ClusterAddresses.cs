@@ -41,11 +41,11 @@ public sealed class ClusterAddresses : IReplicatedEntity<ClusterAddresses.State>
         /// <param name="Pools">The matching pools, in order of preference.</param>
         /// <param name="Requested">The specific address that the owner requests; null for any.</param>
         /// <param name="Preferred">The owner's previously published address, which is preferred if it is free.</param>
-        /// <param name="Sharing">Null: it does not share its address.</param>
+        /// <param name="Sharing">The owner's sharing key and ports; null if it does not share its address.</param>
         public sealed record AllocateIp(AddressOwner Owner, bool IsV6, ImmutableArray<string> Pools, IpAddress? Requested = null, IpAddress? Preferred = null,
             AddressSharing? Sharing = null) : Command
         {
-            /// <summary>Whether it has <c>externalTrafficPolicy: Local</c>.</summary>
+            /// <summary>Whether the owner has <c>externalTrafficPolicy: Local</c>.</summary>
             public bool IsLocal { get; init; }
 
             /// <summary>The owners with its sharing key that may need the address on another node, by uid, each with its own <see cref="IsLocal"/>.</summary>
@@ -67,7 +67,9 @@ public sealed class ClusterAddresses : IReplicatedEntity<ClusterAddresses.State>
         {
         }
 
-        /// <param name="Address">Null: it has lost its shared address, because another owner uses one of its new ports. It may request a new one.</param>
+        /// <param name="Address">
+        /// Null if the owner has lost its shared address, because another owner uses one of its new ports. It may request a new one.
+        /// </param>
         public sealed record IpAllocated(IpAddress? Address) : Reply;
 
         /// <summary>The state matches the command.</summary>

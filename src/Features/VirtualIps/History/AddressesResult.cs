@@ -30,8 +30,8 @@ public sealed record ClusterAddressEntry(
     [property: JsonPropertyName("place")] AssignmentEntry? Assignment = null);
 
 /// <summary>The node that announces an address.</summary>
-/// <param name="Node">Null: none does.</param>
-/// <param name="Reason">Why this one does, or why none does.</param>
+/// <param name="Node">The announcing node; null if there is none.</param>
+/// <param name="Reason">Why this node was chosen, or why none was.</param>
 /// <param name="Candidates">The only nodes that may announce it, as <c>externalTrafficPolicy: Local</c> requires; null: all eligible nodes.</param>
 public sealed record AssignmentEntry(
     NodeName? Node, string Reason, DateTimeOffset Since, [property: JsonPropertyName("among")] ImmutableArray<NodeName>? Candidates);

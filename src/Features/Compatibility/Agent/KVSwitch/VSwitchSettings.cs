@@ -6,7 +6,7 @@ using Fabric.Messages;
 
 namespace Fabric.Compatibility.Agent;
 
-/// <summary>k-vswitch's settings, under its own key names.</summary>
+/// <summary>The settings of k-vswitch, a CNI plugin that Fabric can replace, keyed by k-vswitch's names for them.</summary>
 /// <param name="Source">The origin of the settings, for messages.</param>
 /// <param name="IsPerNode">Whether they apply to one node. If they differ from this agent's options, only that node is unreachable.</param>
 public sealed record VSwitchSettings(

@@ -3,7 +3,9 @@ using Fabric.Messages;
 
 namespace Fabric.Compatibility.Agent;
 
-/// <summary>A service function chain resolved to its current pods: whose packets each forwards, and by which routes. IPv4 only, as in Nodus.</summary>
+/// <summary>
+/// A service function chain resolved to its current pods: whose packets each forwards, and by which routes. IPv4 only, as in the Nodus (ovn4nfv) CNI plugin.
+/// </summary>
 /// <param name="Name">The object, as NAMESPACE/NAME.</param>
 /// <param name="Networks">From left to right: the networks before the first pod, the one between each pair of pods, and those after the last pod.</param>
 /// <param name="Hops">The pods, one fewer than there are elements of <paramref name="Networks"/>.</param>

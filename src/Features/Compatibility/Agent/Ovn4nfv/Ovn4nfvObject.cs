@@ -10,11 +10,11 @@ public sealed record Ovn4nfvObject(ObjectMeta Metadata, Ovn4nfvSpec? Spec = null
 
 /// <param name="CniType">Which plugin the object is for.</param>
 /// <param name="Ipv4Subnets">Only the first is used, as in ovn4nfv.</param>
-/// <param name="Ipv6Subnets">Likewise.</param>
-/// <param name="Config">For ONAP's kind: a JSON string with name, subnet and gateway.</param>
-/// <param name="Name">For ONAP's kind without a config, like subnet and gateway.</param>
+/// <param name="Ipv6Subnets">Only the first is used.</param>
+/// <param name="Config">Only in onapNetwork objects: a JSON string with the network's name, subnet and gateway.</param>
+/// <param name="Name">The network's name, for an onapNetwork that sets name, subnet and gateway directly instead of in config.</param>
 /// <param name="ProviderNetType">VLAN or DIRECT; see <see cref="ProviderInterface"/>.</param>
-/// <param name="ChainType">Routing; see <see cref="NetworkChain"/>.</param>
+/// <param name="ChainType">The type of a service function chain: <c>Routing</c>. See <see cref="NetworkChain"/>.</param>
 public sealed record Ovn4nfvSpec(
     string? CniType = null, ImmutableArray<Ovn4nfvSubnet>? Ipv4Subnets = null, ImmutableArray<Ovn4nfvSubnet>? Ipv6Subnets = null,
     JsonElement? Config = null, string? Name = null, string? Subnet = null, string? Gateway = null,
@@ -33,7 +33,7 @@ public sealed record Ovn4nfvDirect(string? ProviderInterfaceName = null, string?
 public sealed record Ovn4nfvSubnet(string? Subnet = null, string? Gateway = null, string? ExcludeIps = null);
 
 /// <param name="NetworkChain">Alternating pod label selectors and network names, separated by commas.</param>
-/// <param name="Left">The field that Nodus reads; OPNFV's plugin uses <paramref name="LeftNetwork"/>.</param>
+/// <param name="Left">The chain's left end in Nodus. OPNFV's ovn4nfv calls this field <paramref name="LeftNetwork"/>.</param>
 public sealed record Ovn4nfvRouting(string? NetworkChain = null, string? Namespace = null,
     ImmutableArray<Ovn4nfvChainEnd>? Left = null, ImmutableArray<Ovn4nfvChainEnd>? Right = null,
     ImmutableArray<Ovn4nfvChainEnd>? LeftNetwork = null, ImmutableArray<Ovn4nfvChainEnd>? RightNetwork = null);
@@ -44,7 +44,7 @@ public sealed record Ovn4nfvChainEnd(string? NetworkName = null, string? Gateway
 /// <param name="State">Created, CreateInternalError or DeleteInternalError.</param>
 public sealed record Ovn4nfvStatus(string? State = null);
 
-/// <summary>One of the plugin's kinds, and what Fabric does with its objects.</summary>
+/// <summary>A custom resource kind of the ovn4nfv CNI plugin, and what Fabric does with its objects.</summary>
 /// <param name="Finalizer">The plugin's own finalizer, so that objects left behind by the plugin can be deleted.</param>
 /// <param name="IsNetwork">Whether each object becomes a virtual network.</param>
 /// <param name="Caveat">Fabric's limitation for such an object; null if there is none.</param>

@@ -10,7 +10,7 @@ public sealed record RecordLease(int Attempt, DeferredIpamLease Lease) : Port.Co
     public override PortEvent.AttachmentChanged EventFor(PortState ready) => new PortEvent.AddressesLeased(Lease) { Ready = ready.Ready };
 }
 
-/// <summary>Sets the port's current mirror roles.</summary>
+/// <summary>Records the port's current roles in Open vSwitch port mirrors.</summary>
 public sealed record SetMirrors(int Attempt, ImmutableArray<PortMirrorRole> Roles) : Port.Command.Amend(Attempt)
 {
     public override PortEvent.AttachmentChanged? EventFor(PortState ready) =>
@@ -19,7 +19,7 @@ public sealed record SetMirrors(int Attempt, ImmutableArray<PortMirrorRole> Role
             : null;
 }
 
-/// <summary>Restores the port's bridge, which is missing from the node's state.</summary>
+/// <summary>Journals again which user-managed bridge the port is on, after the node's state has lost that information.</summary>
 public sealed record RestoreBridge(int Attempt) : Port.Command.Amend(Attempt)
 {
     public override PortEvent.AttachmentChanged? EventFor(PortState ready) =>

@@ -8,7 +8,10 @@ using Fabric.Policy;
 
 namespace Fabric.DomainNames.Agent;
 
-/// <summary>Plans <see cref="DnsFlows"/> for the watched pods. <see cref="AnswerLearner"/> manages the flows for resolved addresses.</summary>
+/// <summary>
+/// Plans <see cref="DnsFlows"/> for the watched pods: those whose DNS answers the agent reads. <see cref="AnswerLearner"/> manages the flows for resolved
+/// addresses.
+/// </summary>
 internal sealed class DnsFlowSource(bool recordsAll) : IFlowSource
 {
     /// <summary>The flow owner's kind. It sorts after that of ports, so the description of a flow change names a new pod first.</summary>

@@ -8,7 +8,10 @@ using Fabric.Policy.Agent;
 
 namespace Fabric.DomainNames.Agent;
 
-/// <summary>Turns DNS answers into flows and journal entries. It has no clock and does no I/O. Lives on the event loop.</summary>
+/// <summary>
+/// Turns pods' DNS answers into journal entries, and into flows that allow the resolved addresses for policy rules with domain names. The caller supplies the
+/// time and performs the I/O. Lives on the event loop.
+/// </summary>
 /// <param name="isTrusted">Whether a resolver's answers are trusted.</param>
 internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Func<IpAddress, bool> isTrusted)
 {
@@ -20,7 +23,7 @@ internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Fu
     /// <summary>The TTL that is assumed for an answer that the agent has missed, or that a crash has kept from the journal.</summary>
     private const int UnknownTtlSeconds = 600;
 
-    /// <summary>A packet waits this long for its pod's <see cref="AddressBudget"/>, and is then released unread.</summary>
+    /// <summary>A packet waits this long for its pod's rate limit (<see cref="AddressBudget"/>), and is then delivered without being parsed.</summary>
     private static readonly TimeSpan s_maxWait = TimeSpan.FromSeconds(1);
 
     /// <summary>How long a deleted pod's answers are kept, so that the flow records of its last connections still get domain names.</summary>
@@ -226,7 +229,7 @@ internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Fu
             return;
 
         var isValid = isTrusted(packet.Source);
-        // Untrusted answers only explain denials by rules with domain names.
+        // Untrusted answers allow nothing. They are kept only to explain denials, so a pod without domain name rules needs none.
         if (!isValid && pod.Answers.Clauses.All.IsEmpty)
             return;
 

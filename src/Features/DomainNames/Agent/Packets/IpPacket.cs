@@ -21,7 +21,7 @@ internal readonly record struct IpPacket(IpAddress Source, byte Protocol, ReadOn
     };
 
     /// <summary>Splits a frame that conntrack has reassembled, because a packet that the agent sends is never fragmented by the datapath.</summary>
-    /// <param name="id">For IPv6, whose reassembled packet has lost its identification.</param>
+    /// <param name="id">The fragment identification to use for IPv6, where reassembly has removed the original one.</param>
     public static IEnumerable<ReadOnlyMemory<byte>> Split(ReadOnlyMemory<byte> frame, int mtuBytes, uint id)
     {
         if (frame.Length <= EthernetBytes + mtuBytes || Read(frame) is not { Fragment: null } packet)

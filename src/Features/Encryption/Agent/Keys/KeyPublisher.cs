@@ -7,8 +7,8 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.Encryption.Agent;
 
-/// <summary>Publishes the public keys that this node's kernel accepts.</summary>
-/// <remarks>It has its own loop, so that a slow store delays no kernel change. Lives on the event loop.</remarks>
+/// <summary>Publishes this node's WireGuard public keys to the cluster store, once its kernel accepts traffic for them.</summary>
+/// <remarks>It runs as a separate task, so that a slow store delays no kernel change. Lives on the event loop.</remarks>
 internal sealed class KeyPublisher(NodeParameters node, ClusterLink cluster, StreamFollower<ClusterKeys.State> published,
     EncryptionController controller, TimeProvider time, ILogger<KeyPublisher> log) : IAgentPart
 {

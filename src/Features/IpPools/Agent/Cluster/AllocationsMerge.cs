@@ -5,7 +5,10 @@ using Fabric.Messages;
 
 namespace Fabric.IpPools.Agent;
 
-/// <summary>Rebuilds the allocations after the store has lost events. A node that loses a conflict detaches the affected pods.</summary>
+/// <summary>
+/// Rebuilds the PodIPPool allocations (per-node CIDR blocks and PodIPClaims) from a node's replica after the cluster store has lost events. A node that loses a
+/// conflict detaches the affected pods.
+/// </summary>
 internal static class AllocationsMerge
 {
     /// <summary>Marks a claim that is known only from its routes, without its owner and its pod.</summary>

@@ -11,7 +11,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.IpPools.Agent;
 
-/// <summary>Reconciles this node's PodIPPool blocks and claims with the needs of its pods. Lives on the event loop.</summary>
+/// <summary>Reconciles this node's blocks (CIDRs taken from PodIPPools) and PodIPClaims with the needs of its pods. Lives on the event loop.</summary>
 internal sealed class PoolReconciler(
     LocalPools local, PoolBlockManager blockManager, ClaimBinder claims, AllocationFollower cluster, RouteRecorder routes, PoolWatch poolWatch,
     LocalBlocks blocks, NodeProjection projection, NodeParameters node, KubernetesLink kubernetes, TimeProvider time, ILogger<PoolReconciler> log) : IAgentPart
@@ -128,7 +128,7 @@ internal sealed class PoolReconciler(
             return await local.AskAsync(pool, new IpAllocator.Command.ReclaimBlock(pool, cluster.Self, block.Cidr), pod, cancellationToken);
         if (claims.IsOutOfService)
             return new AskResult.Rejected(new Rejection(RejectionCode.AddressInUse, $"its node has the taint {NodeObject.OutOfServiceTaint}"));
-        // If the claim was released meanwhile, it needs its owner again.
+        // A claim that was released meanwhile must be recreated, and its owner is derived from the Pod object.
         if (kubernetes.Pods.All is null && !cluster.State!.Claims.ContainsKey(claim))
             return new AskResult.Unavailable($"pod {pod} has not been read from the Kubernetes API yet");
         var owner = kubernetes.FindPod(pod) is { } summary && summary.Annotation(PoolSelector.ClaimAnnotation) is null ? PoolSelector.OwnerOf(summary) : null;

@@ -9,7 +9,7 @@ namespace Fabric.Policy.Agent;
 /// <param name="knownPods">Provides the pods' labels; null without Kubernetes.</param>
 public sealed class PodDirectory(NodeName node, IKnownPods? knownPods, TimeProvider time)
 {
-    /// <summary>Longer than it takes any node to resolve the pod name for the last connection event of a deleted pod.</summary>
+    /// <summary>How long a deleted pod is kept: long enough for every node to look up its name for its last connection event.</summary>
     private static readonly TimeSpan s_retention = TimeSpan.FromMinutes(5);
 
     private static readonly TimeSpan s_refreshInterval = TimeSpan.FromSeconds(1);

@@ -22,7 +22,10 @@ public sealed class PolicyFlowSource(DropCopies copies) : IFlowSource, IRefusalS
     /// <summary>The flows that drop mid-stream packets until the pod is in <see cref="ListeningPorts"/>, each with the pod's attachment.</summary>
     public IEnumerable<(FlowKey Flow, AttachmentId Attachment)> AwaitingPortScan => _plan?.AwaitingPortScan ?? [];
 
-    /// <summary>The conntrack label clause of each rule with a domain name. A clause for an address needs the same table, priority and action.</summary>
+    /// <summary>
+    /// For each rule with a domain name, the conjunctive match flow that recognizes already accepted connections by their conntrack label. The flows for
+    /// resolved addresses must copy its table, priority and action.
+    /// </summary>
     public static IEnumerable<Flow> DomainClausesOf(PolicyState policies)
     {
         var orders = RuleOrders.Of(policies.Rules.Values);
@@ -77,6 +80,6 @@ public enum DropCopies
     /// <summary>Packets dropped for pods and rules that have logging enabled.</summary>
     Logged,
 
-    /// <summary>For flow records.</summary>
+    /// <summary>All dropped packets, as flow records need.</summary>
     All,
 }

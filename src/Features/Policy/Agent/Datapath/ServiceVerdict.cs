@@ -4,16 +4,16 @@ using Fabric.Messages;
 namespace Fabric.Policy.Agent;
 
 /// <summary>The verdict on connections from a group of pods to a group of Services that <see cref="ServiceEvaluator"/> evaluates by their endpoints.</summary>
-/// <param name="Number">The zero-based index within a state.</param>
+/// <param name="Number">The verdict's zero-based index among all verdicts of one policy state.</param>
 /// <param name="Outcome">Anything but <see cref="PolicyOutcome.NotSelected"/>, which needs no flow.</param>
 /// <param name="Rule">The rule that decides; 0: none.</param>
-/// <param name="Pods">By <see cref="PodPolicies.Key"/>.</param>
+/// <param name="Pods">The source pods, each as its <see cref="PodPolicies.Key"/>.</param>
 internal sealed record ServiceVerdict(int Number, PolicyOutcome Outcome, uint Rule, ImmutableArray<PolicyPeer> Services, ImmutableArray<string> Pods)
 {
     /// <summary>Whether to log the packets that the rule denies.</summary>
     public bool LogsDrops { get; init; }
 
-    /// <summary>All verdicts for such Services.</summary>
+    /// <summary>Computes the verdicts for all Services that are evaluated by their endpoints.</summary>
     /// <remarks>
     /// Pods with the same rules are evaluated once. Services with the same verdict for every pod are grouped, so there are usually few verdicts. With one
     /// verdict for each pair, the number of flows would grow with pods times Services.

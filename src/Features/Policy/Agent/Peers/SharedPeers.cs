@@ -9,11 +9,11 @@ namespace Fabric.Policy.Agent;
 /// <summary>Provides peer sets (the addresses that policy selectors match). The leader watches all pods and computes them; other agents subscribe.</summary>
 /// <remarks>
 /// <para>
-/// The last received members stay in effect while no agent sends updates. An agent that has never received a set watches the pods itself after a few
+/// The last received sets stay in effect while no agent sends updates. An agent that has never received a set watches the pods itself after a few
 /// seconds, and so does one that can't reach any other. Both delays grow with the cluster: thousands of agents listing all pods at once would be worse than
-/// stale members. An agent that can reach others waits for minutes, because updates will resume.
+/// stale sets. An agent that can reach others waits for minutes, because updates will resume.
 /// </para>
-/// <para>Other agents never decide which pod owns the address of a local pod. Lives on the event loop.</para>
+/// <para>For the addresses of local pods, this agent's own data overrides received sets. Lives on the event loop.</para>
 /// </remarks>
 internal sealed class SharedPeers : IPeerSets
 {
@@ -65,7 +65,7 @@ internal sealed class SharedPeers : IPeerSets
     /// <summary>How long an agent of a small cluster waits to receive a set for the first time.</summary>
     public static TimeSpan FirstResponseTimeout { get; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>The minimum time for which an agent trusts received members after the last contact.</summary>
+    /// <summary>The minimum time for which an agent trusts received peer sets after the last contact.</summary>
     public static TimeSpan MinTrustPeriod { get; } = TimeSpan.FromMinutes(3);
 
     public Action<PeerSelector, string?>? Changed { get; set; }

@@ -3,7 +3,7 @@ using Fabric.Ovs.OpenFlow;
 
 namespace Fabric.Services.Agent;
 
-/// <summary>Finds the bridge's conntrack entries that a Service change makes stale.</summary>
+/// <summary>Finds the bridge's conntrack entries that a change of a frontend (one port of a Service, in one IP family) makes stale.</summary>
 internal static class ServiceConnections
 {
     /// <summary>

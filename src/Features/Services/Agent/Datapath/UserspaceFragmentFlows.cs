@@ -9,12 +9,12 @@ namespace Fabric.Services.Agent;
 /// <summary>Lets a fragmented datagram begin a connection to a Service on the userspace datapath, where only its first fragment has a port to match.</summary>
 /// <remarks>
 /// There, conntrack queues fragments until the datagram is complete, and all of them continue with the actions and registers of the one that came last. So
-/// these flows make the first fragment come last. Two lookups each yield all fragments. The later fragments of the first lookup are queued in the Services'
+/// these flows make the first fragment come last. Two ct() lookups each yield all fragments. The first lookup's later fragments are queued in the Services'
 /// zone, and the first fragment of the second lookup completes them. A queue belongs to one recirculation, so both lookups must have equal table and registers.
 /// </remarks>
 internal static class UserspaceFragmentFlows
 {
-    /// <param name="lookUp">Packets of pods and the host that have not been looked up yet.</param>
+    /// <param name="lookUp">Matches the packets of pods and the host that have not had their conntrack lookup for Services yet.</param>
     public static IEnumerable<Flow> For(Match lookUp, Cookie cookie, bool v6)
     {
         const PipelineTable table = PipelineTable.Conntrack;
@@ -28,7 +28,7 @@ internal static class UserspaceFragmentFlows
         yield return NotToService(table, ServicePriority.Conntrack.FirstFragment, cookie, v6);
     }
 
-    /// <summary>A first fragment that no frontend has matched must release the queued ones too.</summary>
+    /// <summary>A first fragment that matches no Service must release the queued ones too.</summary>
     public static Flow NotToService(PipelineTable table, ushort priority, Cookie cookie, bool v6) => Flow(cookie, table, priority,
         Pending(v6).IpFrag(IpFragment.First), FlowAction.Load(ServiceLayout.Reordered, 1), Reassemble(ServiceLayout.ServiceZone));
 

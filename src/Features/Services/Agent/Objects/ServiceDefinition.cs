@@ -5,7 +5,7 @@ namespace Fabric.Services.Agent;
 
 /// <summary>A parsed and validated Service that nodes serve. Invalid fields are listed in <see cref="Problems"/>, and all others apply.</summary>
 /// <param name="Created">If two Services claim the same external address and port, the older one wins.</param>
-/// <param name="Addresses">Of both families, each address once; the ClusterIPs first, at most one of each family.</param>
+/// <param name="Addresses">The Service's distinct addresses of both IP families; the ClusterIPs first, at most one of each family.</param>
 /// <param name="Ports">No two have the same protocol and port, the same protocol and name, or the same protocol and node port.</param>
 public sealed record ServiceDefinition(DateTimeOffset Created, ImmutableArray<ServiceAddress> Addresses, ImmutableArray<PortDefinition> Ports)
 {
@@ -16,7 +16,7 @@ public sealed record ServiceDefinition(DateTimeOffset Created, ImmutableArray<Se
 
     public TrafficPolicy ExternalPolicy { get; init; }
 
-    /// <summary>Of both families; null: everywhere.</summary>
+    /// <summary>The loadBalancerSourceRanges of both IP families; null admits all clients.</summary>
     public ImmutableArray<Cidr>? SourceRanges { get; init; }
 
     public ushort HealthCheckNodePort { get; init; }

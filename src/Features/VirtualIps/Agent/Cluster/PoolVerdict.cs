@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.VirtualIps.Agent;
 
-/// <summary>Whether a pool may assign addresses.</summary>
+/// <summary>The result of validating an AddressPool: whether it may assign virtual IPs.</summary>
 /// <param name="Fault">Why it may not; null if it may.</param>
 internal sealed record PoolVerdict(PoolObservation Pool, string Reason, string? Fault)
 {
@@ -13,7 +13,7 @@ internal sealed record PoolVerdict(PoolObservation Pool, string Reason, string? 
 
     /// <summary>Validates all pools. If two overlap, the older one is used, so that a new pool never disturbs one that is in use.</summary>
     /// <param name="usedRanges">The CIDRs that are in use for other purposes, each with a description.</param>
-    /// <param name="reserved">The network and broadcast addresses of the nodes' subnets. The pools in the verdicts lack them.</param>
+    /// <param name="reserved">The network and broadcast addresses of the nodes' subnets. They are removed from the valid pools' ranges.</param>
     public static ImmutableArray<PoolVerdict> ValidateAll(
         ImmutableArray<PoolObservation> pools, IReadOnlyCollection<UsedRange> usedRanges, ImmutableSortedSet<IpAddress> reserved)
     {

@@ -8,7 +8,7 @@ namespace Fabric.VirtualIps.Agent;
 
 /// <summary>Patches AddressPools and the objects that claim addresses until they have their desired status.</summary>
 /// <remarks>
-/// Each patch applies only to the version that was read. After a conflict, the watch delivers the newer version for re-evaluation. Used on one loop.
+/// Each patch applies only to the version that was read. After a conflict, the watch delivers the newer version for re-evaluation. Not thread-safe.
 /// </remarks>
 internal sealed class AddressObjectWriter(IKubernetesApi api, NodeName node, TimeProvider time, ILogger log)
 {
@@ -19,7 +19,7 @@ internal sealed class AddressObjectWriter(IKubernetesApi api, NodeName node, Tim
 
     private static readonly TimeSpan MaxRetryAfter = TimeSpan.FromSeconds(30);
 
-    // All by uid.
+    // Both dictionaries are keyed by the Kubernetes object's uid.
     private readonly Dictionary<string, Attempt> _attempts = new(StringComparer.Ordinal);
     private readonly Dictionary<string, PendingClaim> _pending = new(StringComparer.Ordinal);
     private readonly Backoff _backoff = new(MaxRetryAfter);
