@@ -5,7 +5,7 @@ using System.Runtime.InteropServices;
 
 namespace Fabric.Cni;
 
-/// <summary>The system calls the binary makes, bound directly: the class library's sockets and processes cost
+/// <summary>The system calls the CNI binary makes, bound directly: the class library's sockets and processes cost
 /// milliseconds to start.</summary>
 /// <remarks>
 /// Use only constants that x86-64 and arm64 share, which O_DIRECTORY and O_NOFOLLOW are not. Calls that set errno leave it in

@@ -7,7 +7,7 @@ using Fabric.Messages;
 
 namespace Fabric.Entities;
 
-/// <summary>Records the flows that were programmed on a bridge. Its state is the set of installed flows, each identified by the id of its text.</summary>
+/// <summary>Records the flows that were programmed on a bridge. Its state is the set of installed flows, as the ids of their interned texts.</summary>
 public sealed class FlowRecorder : IRecordEntity<FlowRecorder.State>
 {
     public const string PersistenceKind = "flow";

@@ -18,7 +18,7 @@ public static class TunnelPortSpec
     public static ImmutableArray<IpAddress> EndpointsOf(BridgeEvent.BridgeConfigured bridge) =>
         IsKernelGre(bridge) && bridge.Vteps.Any(v => !v.IsV6) ? [.. bridge.Vteps.Where(v => !v.IsV6)] : bridge.Vteps;
 
-    /// <summary>The flows set each packet's peer and VNI.</summary>
+    /// <summary>The port's options. They let the flows set each packet's peer and VNI.</summary>
     public static ImmutableSortedDictionary<string, string> OptionsOf(BridgeEvent.BridgeConfigured bridge)
     {
         var options = ImmutableSortedDictionary<string, string>.Empty.Add("remote_ip", "flow").Add("key", "flow");

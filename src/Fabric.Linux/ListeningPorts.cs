@@ -32,7 +32,7 @@ public static class ListeningPorts
                 {
                     if (Parse(line) is not { } port)
                         continue;
-                    // The kernel lists these sockets first. There may be thousands of others.
+                    // The kernel lists the listening sockets first. There may be thousands of others.
                     if (port == 0)
                         break;
                     ports.Add(new IPEndPoint(ParseAddress(line), port));

@@ -2,7 +2,9 @@ using Fabric.Messages;
 
 namespace Fabric.Actors;
 
-/// <summary>Observes an additional entity host, and forwards only the problems that command replies do not report.</summary>
+/// <summary>
+/// Observes the host of another journal's entity actors. It passes the primary host's observer only the problems that command replies do not report.
+/// </summary>
 /// <remarks>A problem with another journal does not affect the node's own, and this agent does not check other nodes' clocks.</remarks>
 internal sealed class SecondaryHostObserver(IHostObserver primary) : IHostObserver
 {

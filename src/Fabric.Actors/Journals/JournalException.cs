@@ -16,7 +16,9 @@ public sealed class JournalException(string operation, string message, bool isTr
     /// <summary>Whether the file is damaged, so that only a new journal helps.</summary>
     public bool IsDamage { get; init; }
 
-    /// <summary>Whether events or a snapshot that a stream's head refers to are missing from a cluster store.</summary>
+    /// <summary>
+    /// Whether events or a snapshot that a stream's head (the record of its last event and snapshot) refers to are missing from a cluster store.
+    /// </summary>
     public bool IsIncomplete { get; init; }
 
     /// <summary>Whether the file is intact but of a newer format, which only a newer version of Fabric reads.</summary>

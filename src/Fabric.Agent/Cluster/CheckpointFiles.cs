@@ -5,7 +5,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.Agent.Cluster;
 
-/// <summary>Keeps the replicas of the cluster's streams in the state directory, one JSON file for each.</summary>
+/// <summary>Keeps this node's copy (replica) of each cluster event stream's state in a JSON file in the state directory.</summary>
 public sealed class CheckpointFiles(string stateDirectory, ILogger log) : ICheckpointStore
 {
     private readonly string _folder = Path.Combine(stateDirectory, "replicas");

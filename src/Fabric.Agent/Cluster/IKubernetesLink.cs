@@ -15,6 +15,6 @@ public interface IKubernetesLink
     /// <inheritdoc cref="Kubernetes.ClusterUid.ReadAsync"/>
     Task<string?> ReadClusterUidAsync(CancellationToken cancellationToken);
 
-    /// <summary>A follower of all Node objects, for one term as leader.</summary>
+    /// <summary>Creates a watcher of all Node objects, which this node uses for one term as leader.</summary>
     INodeObjects FollowNodes();
 }

@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.Agent.Cluster;
 
-/// <summary>Follows the cluster's virtual networks.</summary>
+/// <summary>Follows the event stream of the cluster's virtual networks, and copies the relevant events into this node's journal.</summary>
 public sealed class NetworksFollower(NodeParameters node)
     : StreamFollower<VirtualNetworks.State>(new VirtualNetworks(), VirtualNetworks.Id(node.Options.ClusterName),
         inUse: state => StateInUse.Networks(node, state))

@@ -12,7 +12,7 @@ namespace Fabric.Agent.Cluster;
 public sealed class StreamStateRecorder<TState>(FollowedStream<TState> stream, NodeProjection projection, TimeProvider time, ILogger log)
     where TState : class
 {
-    // A thousand members take hundreds of kB, and the journal keeps each snapshot as long as the events around it.
+    // The state of a thousand nodes takes hundreds of kB, and the journal keeps each snapshot as long as the events around it.
     private static readonly TimeSpan SnapshotInterval = TimeSpan.FromDays(1);
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(10);
@@ -20,7 +20,7 @@ public sealed class StreamStateRecorder<TState>(FollowedStream<TState> stream, N
     private (PersistenceId Source, long SequenceNr, TState State)? _followed;
     private (long SequenceNr, long CopiedEvents, DateTimeOffset At)? _stored;
 
-    /// <summary>Takes each state from the follower, beginning with the one at the stream's end.</summary>
+    /// <summary>Receives each new state once the stream's reader has caught up. The first state, and one after skipped events, may need a snapshot.</summary>
     public async Task OnStateAsync(PersistenceId source, long sequenceNr, TState state)
     {
         var isNext = _followed is { } before && sequenceNr - before.SequenceNr is 0 or 1;

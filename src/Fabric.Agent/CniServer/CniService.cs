@@ -11,8 +11,8 @@ namespace Fabric.Agent.CniServer;
 internal sealed class CniService(
     IEnumerable<IChainedPlugin> chained, IEnumerable<IAddStep> steps, PodInterfaces interfaces, GarbageCollector garbage, Sandboxes sandboxes)
 {
-    /// <param name="sandbox">The namespace that came with the request, or null; the caller disposes it.</param>
-    /// <exception cref="CniPeerException">The binary disconnected when it had to run a delegated plugin.</exception>
+    /// <param name="sandbox">The pod's network namespace that came with the request, or null; the caller disposes it.</param>
+    /// <exception cref="CniPeerException">The CNI binary disconnected when it had to run a delegated plugin.</exception>
     public async Task<CniResultFrame> HandleAsync(
         CniRequest request, Sandbox? sandbox, ICniExecutor executor, CancellationToken cancellationToken)
     {
@@ -47,7 +47,7 @@ internal sealed class CniService(
 /// <summary>The node settings that the CNI service needs.</summary>
 /// <param name="MtuBytes">The tunnels' MTU; a configuration may ask for less.</param>
 /// <param name="Network">The default network's name in persistence ids.</param>
-/// <param name="PodCidrs">This node's blocks of the default network.</param>
+/// <param name="PodCidrs">This node's address ranges on the default network.</param>
 /// <param name="ClusterDestinations">
 /// The destinations that pods reach over the default network even if their default route uses another interface: other pods, Services and this node.
 /// </param>

@@ -11,7 +11,7 @@ namespace Fabric.Agent.CniSpec;
 /// </remarks>
 internal static class AnnotatedConfiguration
 {
-    /// <summary>The completed configuration, or the error (7) that names the annotation.</summary>
+    /// <summary>The completed configuration, or CNI error 7 (invalid configuration) that names the annotation.</summary>
     public static (CniConfiguration? Configuration, CniError? Error) Apply(
         CniConfiguration configuration, PodAnnotations annotations, PodRef pod, CorrelationId correlation)
     {

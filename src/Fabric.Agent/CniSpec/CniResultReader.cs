@@ -94,7 +94,7 @@ public static class CniResultReader
             && AddressPrefix.TryParse(CniJson.Text(member, itemPath + name), null, out var parsed)
                 ? parsed
                 : throw new CniJsonException(itemPath + name, CniJson.Member(json, name)?.GetRawText(), "ADDRESS/PREFIX");
-        // An IPAM plugin's result has no interfaces. Some plugins give an index nevertheless, for the caller's later list.
+        // An IPAM plugin's result has no interfaces. Some plugins give an index nevertheless, into the list that their caller builds later.
         var max = interfaces == 0 ? int.MaxValue : interfaces - 1;
         return new CniIp(address, Gateway(json, "gateway", itemPath), CniJson.Int(json, "interface", 0, max, itemPath));
     }

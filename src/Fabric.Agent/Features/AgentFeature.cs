@@ -15,7 +15,7 @@ public abstract class AgentFeature : IOptionSource
 
     public static IEnumerable<CauseRule> AllCauses => All.Select(feature => feature.Causes).OfType<CauseRule>();
 
-    /// <summary>The reservations of the core and of all features, including those that are off.</summary>
+    /// <summary>The datapath numbers that the core and all features reserve, including features that are off.</summary>
     public static IEnumerable<Reservations> AllReservations => [CoreReservations.All, .. All.Select(feature => feature.Reservations).OfType<Reservations>()];
 
     public virtual IEnumerable<OptionSpec> Options => [];
@@ -39,12 +39,12 @@ public abstract class AgentFeature : IOptionSource
     /// <summary>Its nftables rules, routes and settings.</summary>
     public virtual HostSetupFactory? NewHostSetup(NodeOptions options) => null;
 
-    /// <summary>Registers the parts that access the host only through registered services. The simulation runs them too.</summary>
+    /// <summary>Registers the components that access the host only through registered services. The simulation tests run them too.</summary>
     public virtual void AddServices(IServiceCollection services, NodeOptions options)
     {
     }
 
-    /// <summary>Registers the real drivers, and the parts that open files, sockets or network namespaces themselves.</summary>
+    /// <summary>Registers the real drivers, and the components that open files, sockets or network namespaces themselves.</summary>
     public virtual void AddHostServices(IServiceCollection services, NodeOptions options)
     {
     }

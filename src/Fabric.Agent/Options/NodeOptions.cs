@@ -41,7 +41,7 @@ public sealed record NodeOptions
 
     public required OverlayKind Overlay { get; init; }
 
-    /// <summary>0 for GRE, which has none.</summary>
+    /// <summary>The tunnels' UDP port; 0 for GRE, which has none.</summary>
     public required int OverlayPort { get; init; }
 
     /// <summary>The disruptive changes that the operator intends, each as NAME=VALUE (<see cref="OptionReview"/>).</summary>
@@ -82,7 +82,7 @@ public sealed record NodeOptions
 
     public required string AdminSocket { get; init; }
 
-    /// <summary>What to install on the host for the runtime; null installs nothing.</summary>
+    /// <summary>What to install on the host for the container runtime; null installs nothing.</summary>
     public required CniInstallation? Installation { get; init; }
 
     public required IPEndPoint? MetricsAddress { get; init; }
@@ -95,6 +95,7 @@ public sealed record NodeOptions
     /// <summary>Null: <see cref="RemotingPort"/> of the underlay address.</summary>
     public required IPEndPoint? RemotingAddress { get; init; }
 
+    /// <summary>The maximum number of Akka cluster members. Other agents are cluster clients.</summary>
     public required int MemberSlots { get; init; }
 
     public required TimeSpan LeaseDuration { get; init; }
@@ -105,6 +106,7 @@ public sealed record NodeOptions
     /// <summary>How long all nodes must have run a new release before its upgrade is finalized; null if only an operator finalizes it.</summary>
     public required TimeSpan? FinalizeAfter { get; init; }
 
+    /// <summary>How long a released pod CIDR, virtual network block or virtual IP stays unused.</summary>
     public required TimeSpan Quarantine { get; init; }
 
     public required bool RepairsDrift { get; init; }
@@ -125,7 +127,7 @@ public sealed record NodeOptions
     /// <summary>Whether some nodes run another network plugin. A feature that reaches them sets it.</summary>
     public bool HasForeignPeers { get; init; }
 
-    /// <summary>Whether those nodes drop tunnel packets over IPv6 that have no UDP checksum.</summary>
+    /// <summary>Whether the nodes with another network plugin drop tunnel packets over IPv6 that have no UDP checksum.</summary>
     public bool NeedsTunnelChecksums { get; init; }
 
     /// <summary>The additional encapsulation around the overlay's packets; null if there is none.</summary>

@@ -79,7 +79,7 @@ internal sealed class CheckCommand(CommonOptions common, Kubectl kubectl)
         results.AddRange(await agents.RunAsync(nodes, checksOptions: !isUpgrade, cancellationToken));
         var run = new CheckRun(kubectl, installation, TimeSpan.FromSeconds(parsed.GetValue(_timeout)), cancellationToken);
         var upgrade = new UpgradeChecks(run);
-        // Without CIDRs the options are incomplete.
+        // Skip the nodes' checks if a CIDR could not be detected, because the agent's options are then incomplete.
         if (!installation.Options.ContainsValue(ClusterChecks.Undetected))
         {
             foreach (var group in Groups([.. nodes.Where(node => !node.IsKubeletUnresponsive)]))

@@ -12,7 +12,7 @@ internal sealed record PodProbe(string Check, string Node, TemporaryPod Source, 
 
 /// <summary>The packets that test pods send. Each node sends to the next one, so their number grows with the nodes, and not with pairs of them.</summary>
 /// <param name="serviceName">Null if the cluster has no DNS.</param>
-/// <param name="isRouted">Whether pods have the MTU of direct paths, which tunnels don't carry.</param>
+/// <param name="isRouted">Whether pods have the MTU of direct routing (no encapsulation), which is too large for tunnels.</param>
 internal sealed class PodProbes(ImmutableArray<TestNode> nodes, ImmutableArray<IpAddress> clusterIps, string? serviceName, bool hasPolicies,
     bool isRouted = false)
 {

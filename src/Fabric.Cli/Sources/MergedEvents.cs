@@ -11,7 +11,7 @@ internal static class MergedEvents
     public static async IAsyncEnumerable<EventEntry> MergeAsync(IReadOnlyList<IAsyncEnumerable<EventEntry>> journals, int limit,
         [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        // Each journal that is being read may hold a connection to the agent.
+        // Merge in batches, because each journal that is being read may hold a connection to the agent.
         var newest = new Queue<EventEntry>();
         foreach (var batch in journals.Chunk(NodeQuery.MaxParallelRequests))
             newest = await MergeNewestAsync([newest.ToAsyncEnumerable(), .. batch], limit, cancellationToken);

@@ -50,7 +50,7 @@ internal sealed class StreamProjection<TState>(IEntity<TState> entity, Persisten
                 if (gap || !Apply(envelope, out _))
                     break;
             }
-            // A stream that was pruned to its end reads like one without new events, so the head is compared too.
+            // A stream that was pruned to its end reads like one without new events, so its last sequence number is compared too.
             if (!gap && (read || (await journal.ReadHeadAsync(Id, cancellationToken)).LastSequenceNr <= SequenceNr))
                 return;
             // A gap means that the stream was pruned during the read. A snapshot is stored before pruning, so a newer one exists. If nothing was read and

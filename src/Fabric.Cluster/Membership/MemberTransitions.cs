@@ -116,7 +116,7 @@ internal static class MemberTransitions
         var next = liveness switch
         {
             LeaseLiveness.Live => liveState,
-            // A new observer also sees a dead node's lease as unproven. So it counts as live only for a node that is joining or has restarted.
+            // No renewal has been seen yet, which also fits a dead node. So the lease counts as live only for a node that is joining or has restarted.
             LeaseLiveness.Unproven => state == MemberState.Joining ? liveState : state,
             _ => state == MemberState.Down ? state : MemberState.Unreachable,
         };

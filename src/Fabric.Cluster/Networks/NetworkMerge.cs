@@ -3,7 +3,7 @@ using static Fabric.Cluster.VirtualNetworks;
 
 namespace Fabric.Cluster;
 
-/// <summary>Merges the virtual networks of a replica and of the store, with their blocks and claimed addresses.</summary>
+/// <summary>Merges the virtual networks in a node's replica with those in a cluster store that has lost events, including their allocated addresses.</summary>
 internal static class NetworkMerge
 {
     public static State Merge(StateMerge<State> merge)

@@ -7,7 +7,7 @@ using Fabric.Messages;
 
 namespace Fabric.Cluster;
 
-/// <summary>The nodes' pod CIDRs. Each node uid has at most one block of each family, and no block has two owners or overlaps another.</summary>
+/// <summary>The nodes' pod CIDRs (blocks). Each node uid has at most one of each IP family, and no block has two owners or overlaps another.</summary>
 /// <remarks>
 /// Only <see cref="Command.Free"/> releases blocks; restarts and outages do not. A node that rejoins gets its previous blocks, unless they were assigned to
 /// another node meanwhile.

@@ -4,7 +4,10 @@ using Fabric.Messages;
 
 namespace Fabric.Cluster;
 
-/// <summary>Lets one node at a time rebuild a stream. Compare-and-set would be safe without it, but thousands of nodes would upload their replicas.</summary>
+/// <summary>
+/// Lets one node at a time restore an event stream that the cluster store has lost. Compare-and-set would be safe without it, but thousands of nodes would
+/// upload their replicas.
+/// </summary>
 internal sealed class RebuildLock(IClusterStore store, PersistenceId stream, NodeName node, TimeProvider time)
 {
     private static readonly TimeSpan Duration = TimeSpan.FromSeconds(10);

@@ -5,7 +5,9 @@ using Microsoft.Extensions.Logging;
 namespace Fabric.Cluster;
 
 /// <summary>This node's replica of one cluster stream. It notices when the store has lost events, and rebuilds the stream.</summary>
-/// <remarks>Used on the event loop.</remarks>
+/// <remarks>
+/// A stream's head records its last event. A checkpoint is the replica's saved state, and an audit checks the store for lost events. Used on the event loop.
+/// </remarks>
 public sealed class StreamReplica<TState> : IStreamReplica
     where TState : class
 {
@@ -19,6 +21,7 @@ public sealed class StreamReplica<TState> : IStreamReplica
     private readonly CheckpointWriter<TState> _checkpoint;
     private readonly ChangeSignal _auditRequested = new();
     private StreamPosition _newest;
+    // The position that this node's last rebuild covered, and the snapshot that it resulted in.
     private (StreamPosition Position, long SnapshotNr)? _merged;
     private bool _isFollowing;
     private bool _needsFullCheck;

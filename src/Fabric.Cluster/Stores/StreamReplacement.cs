@@ -3,7 +3,7 @@ using Fabric.Messages;
 
 namespace Fabric.Cluster;
 
-/// <summary>The request of <see cref="IClusterStore.ReplaceAsync"/>.</summary>
+/// <summary>Asks <see cref="IClusterStore.ReplaceAsync"/> to replace an event stream with a snapshot, if it still ends at the expected commit.</summary>
 /// <param name="Commit">The stream's last commit afterwards.</param>
 public sealed record StreamReplacement(StreamHead Expected, Snapshot Snapshot, CommitId Commit)
 {

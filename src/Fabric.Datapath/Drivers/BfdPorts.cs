@@ -21,8 +21,8 @@ internal sealed class BfdPorts(OpenVSwitchDatabase db, BridgeEvent.BridgeConfigu
     private const int BfdIntervalMilliseconds = 1_000;
 
     /// <summary>
-    /// How many ports one call removes. Open vSwitch takes about 15 ms for each, one after the other, so a thousand at once would block pod setup for that
-    /// long.
+    /// How many ports one call removes. Open vSwitch takes about 15 ms for each, one after the other, so a thousand at once would block pod setup
+    /// for 15 s.
     /// </summary>
     private const int MaxRemovalsPerCall = 4;
 

@@ -19,7 +19,7 @@ namespace Fabric.Datapath.Drivers;
 /// <remarks>Thread-safe; the work runs on pool threads, never on the event loop.</remarks>
 public sealed class LinuxKernel : IKernel, IDisposable
 {
-    /// <summary>The group of host ends in use. It identifies a link that a crash left without an alias.</summary>
+    /// <summary>The link group of the host ends of pods' veth pairs that are in use. It identifies a link that a crash left without an alias.</summary>
     public const uint HostGroup = 0xFAB1;
 
     private readonly RouteNetlink _host = RouteNetlink.Open();

@@ -59,7 +59,7 @@ public static class ReservationCheck
     private static bool Overlap(Reservation first, Reservation other) =>
         first.Kind == other.Kind && first.Table == other.Table && first.Field == other.Field && first.First <= other.Last && other.First <= first.Last;
 
-    /// <summary>An owner knows its own matches, so it may give disjoint flows the same priority.</summary>
+    /// <summary>An owner (the core or a feature) knows its own matches, so it may give disjoint flows the same priority.</summary>
     private static bool MaySharePriority(Reservation first, Reservation other) =>
         first.Owner == other.Owner || first.SharedWith == other.Owner || other.SharedWith == first.Owner;
 

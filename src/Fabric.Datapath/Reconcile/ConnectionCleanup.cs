@@ -57,7 +57,7 @@ internal sealed class ConnectionCleanup(ISwitch ovs, FlowPlan plan, Action onFlu
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
-            // The port stays in the journal, and the next agent flushes.
+            // The port stays in the journal, so its connections are flushed after the agent restarts.
             return;
         }
         catch (Exception e)

@@ -47,11 +47,14 @@ public sealed record GroupUpdate(PersistenceId Owner, IEnumerable<GroupDescripti
     /// <summary>The connections to flush once the bridge has the change.</summary>
     public IEnumerable<CtFlush> StaleConnections { get; init; } = [];
 
-    /// <summary>Whether learned flows are outdated by the change, so that an audit must call <see cref="IFlowSource.ClaimUnplanned"/>.</summary>
+    /// <summary>
+    /// Whether learned flows are outdated by the change, so that an audit (a comparison with a dump of the bridge) must call
+    /// <see cref="IFlowSource.ClaimUnplanned"/>.
+    /// </summary>
     public bool NeedsAudit { get; init; }
 }
 
-/// <summary>Implemented by an <see cref="IFlowSource"/> that can map refused flows to the affected objects.</summary>
+/// <summary>Implemented by an <see cref="IFlowSource"/> that can map the flows that Open vSwitch refused to the affected objects.</summary>
 public interface IRefusalSource
 {
     /// <summary>The objects that the flows were for; none if the flows are another feature's.</summary>

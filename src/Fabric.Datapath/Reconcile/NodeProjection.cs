@@ -40,7 +40,7 @@ public sealed class NodeProjection(INodeJournal journal, EventCatalog catalog, H
     /// <summary>Why the projection stopped, if it met an event that this version does not know; else null.</summary>
     public string? StopReason { get; private set; }
 
-    /// <summary>The time of the last event that the journal held before this agent; null if there was none.</summary>
+    /// <summary>The time of the last event that the journal held when the agent started; null if there was none.</summary>
     public DateTimeOffset? PreviousRunEnd { get; private set; }
 
     /// <summary>Reads the snapshot and everything after it.</summary>

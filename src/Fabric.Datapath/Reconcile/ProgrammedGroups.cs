@@ -9,7 +9,7 @@ namespace Fabric.Datapath.Reconcile;
 /// <summary>
 /// Tracks the bridge's OpenFlow groups by keeping the state that they were computed from. The groups themselves are neither cached nor journalled.
 /// </summary>
-/// <param name="requestAudit">Requests an audit.</param>
+/// <param name="requestAudit">Requests a comparison of the bridge's actual flows with the desired ones.</param>
 internal sealed class ProgrammedGroups(FlowPlan plan, ConnectionCleanup connections, Action requestAudit)
 {
     private const int BatchSize = 200;
@@ -18,7 +18,7 @@ internal sealed class ProgrammedGroups(FlowPlan plan, ConnectionCleanup connecti
     public NodeState State { get; private set; } = NodeState.Initial;
 
     /// <summary>The group changes needed to reach a state.</summary>
-    /// <param name="retried">Owners that were refused, whose groups may be missing.</param>
+    /// <param name="retried">The flow owners (such as Services) whose changes Open vSwitch refused, so that their groups may be missing.</param>
     public PlannedGroups Diff(NodeState state, ImmutableArray<PersistenceId> retried)
     {
         List<(PersistenceId, GroupDescription)> set = [.. retried.IsEmpty ? [] : DesiredGroups(state, retried.ToHashSet().Contains)];

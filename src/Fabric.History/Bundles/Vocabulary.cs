@@ -4,7 +4,7 @@ using System.Text.RegularExpressions;
 namespace Fabric.History;
 
 /// <summary>The words that Fabric and the programs around it print. Redaction replaces every name that contains any other word.</summary>
-/// <remarks>An allowlist also protects fields and messages that are added later. <c>make docs</c> writes the generated part.</remarks>
+/// <remarks>An allowlist also protects fields and messages that are added later. <c>make docs</c> generates part of the word list.</remarks>
 internal static partial class Vocabulary
 {
     private static readonly FrozenSet<string> s_words = Read("vocabulary.txt").Concat(Read("vocabulary.printed.txt"))

@@ -13,5 +13,6 @@ internal static class PodEventSearch
         new EventCriterion.Any([.. Features.Select(feature => new EventCriterion.InStreamsWithPrefix(feature.StreamPrefix))]),
             new EventCriterion.PayloadContains(podName));
 
+    /// <summary>The stage under which <c>fabric timeline</c> shows the event; null if no ADD waits for its feature.</summary>
     public static string? StageOf(IEvent e) => Features.FirstOrDefault(feature => feature.StreamKind == (e as IObservedEvent)?.Source.Kind)?.TimelineStage;
 }

@@ -6,7 +6,7 @@ using Fabric.Archive;
 
 namespace Fabric.HistoryServer;
 
-/// <summary>Keeps the objects in a bucket of S3 or a compatible server.</summary>
+/// <summary>Keeps the history server's archive in a bucket of S3 or a compatible server.</summary>
 internal sealed class S3Store : IObjectStore
 {
     private const int MaxKeysPerDelete = 1000;
@@ -24,7 +24,7 @@ internal sealed class S3Store : IObjectStore
         {
             // Agents and commands retry their requests themselves.
             MaxErrorRetry = 1,
-            // Not all compatible servers know the newer checksums, and a segment has its own.
+            // Not all compatible servers know the newer checksums, and each archived segment file has its own.
             RequestChecksumCalculation = RequestChecksumCalculation.WHEN_REQUIRED,
             ResponseChecksumValidation = ResponseChecksumValidation.WHEN_REQUIRED,
         };

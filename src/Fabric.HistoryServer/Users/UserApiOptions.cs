@@ -4,7 +4,7 @@ using Fabric.Kubernetes;
 namespace Fabric.HistoryServer;
 
 /// <summary>The settings for serving users' queries through the Kubernetes API server.</summary>
-/// <param name="Address">Where the API server connects.</param>
+/// <param name="Address">The listen address that the API server connects to.</param>
 /// <param name="Agent">The agent to ask first. The others have the same port.</param>
 /// <param name="CliPath">The path of the command <c>fabric</c>.</param>
 internal sealed record UserApiOptions(KubernetesTarget Kubernetes, IPEndPoint Address, IPEndPoint Agent, string CliPath, QueryLimits Limits);

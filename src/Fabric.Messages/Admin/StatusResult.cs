@@ -59,7 +59,7 @@ public sealed record UpgradeInfo(int Format, bool IsFinal, ImmutableArray<string
 
 /// <summary>This agent's membership in the Akka cluster.</summary>
 /// <param name="Address">The address that other agents connect to.</param>
-/// <param name="MemberSlot">The agent's member slot; null if it is not a member.</param>
+/// <param name="MemberSlot">The number of the lease that lets the agent be a member; null if it is not a member.</param>
 /// <param name="Members">The number of members, as seen by this agent.</param>
 /// <param name="Unreachable">The nodes whose agents do not answer.</param>
 public sealed record RemotingInfo(

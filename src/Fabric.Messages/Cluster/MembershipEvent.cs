@@ -3,6 +3,7 @@ using System.Collections.Immutable;
 namespace Fabric.Messages;
 
 /// <summary>The stream <c>membership/CLUSTER</c>: each node's state, why, and since when.</summary>
+/// <remarks>A node's incarnation is a number that grows with each start of its agent.</remarks>
 public abstract record MembershipEvent : IEvent
 {
     private MembershipEvent()

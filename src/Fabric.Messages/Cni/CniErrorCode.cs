@@ -40,7 +40,7 @@ public enum CniErrorCode
     /// <summary>The pod's port could not be made on the bridge, or is broken.</summary>
     PortFailed = 101,
 
-    /// <summary>Binary and agent speak different versions of the wire frame.</summary>
+    /// <summary>The CNI binary and the agent speak different versions of their socket protocol.</summary>
     ProtocolMismatch = 103,
 
     /// <summary>The pod already has an interface of that name, and it isn't this attachment's.</summary>

@@ -34,7 +34,7 @@ public enum Sensitive
     Namespace,
     Pod,
 
-    /// <summary>NAMESPACE/NAME, and @NETWORK on a virtual network.</summary>
+    /// <summary>A pod as NAMESPACE/NAME, followed by @NETWORK on a virtual network.</summary>
     PodKey,
 
     /// <summary>NAME or NAMESPACE/NAME.</summary>

@@ -5,7 +5,7 @@ namespace Fabric.Messages;
 
 /// <summary>A hybrid logical clock timestamp: 48 bits of Unix milliseconds, then a 16-bit counter.</summary>
 /// <remarks>
-/// A writer's timestamps increase strictly, and exceed those of all events that it has seen. So sorting by (hlc, node, ordering) never puts an effect
+/// A writer's timestamps increase strictly, and exceed those of all events that it has seen. So sorting by (hlc, node, journal position) never puts an effect
 /// before its cause, regardless of clock skew (Kulkarni et al., Logical Physical Clocks, 2014).
 /// </remarks>
 [JsonConverter(typeof(ParsableJsonConverter<Hlc>))]

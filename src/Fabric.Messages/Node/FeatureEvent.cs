@@ -2,7 +2,7 @@ using System.Text.Json.Serialization;
 
 namespace Fabric.Messages;
 
-/// <summary>A change of a feature's slice of the node's state.</summary>
+/// <summary>A change of the part of the node's state that a feature owns.</summary>
 public abstract record FeatureEvent : IObservedEvent
 {
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]

@@ -51,11 +51,13 @@ public abstract record PortEvent : IEvent
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] RuntimeConfig? RuntimeConfig = null,
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] ServiceChainConfig? Chains = null) : PortEvent, IInterningEvent
     {
-        /// <summary><see cref="RuntimeConfig"/>, recovered from the digest if an older release's snapshot has dropped it.</summary>
+        /// <summary><see cref="RuntimeConfig"/>, recovered from the configuration digest if an older release's snapshot has dropped it.</summary>
         [JsonIgnore]
         public RuntimeConfig Runtime => RuntimeConfig ?? (OwnerInterface is null ? RuntimeConfig.FromDigest(ConfigurationDigest) : null) ?? RuntimeConfig.None;
 
-        /// <summary>Interned with this event, so that a flow's cookie can be resolved to its stream.</summary>
+        /// <summary>
+        /// The id in this port's flow cookies, with the text that names the port's stream. The journal stores both, to resolve cookies later.
+        /// </summary>
         [JsonIgnore]
         public ImmutableArray<(long Id, string Text)> Texts
         {

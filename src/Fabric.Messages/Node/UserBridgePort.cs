@@ -15,7 +15,7 @@ namespace Fabric.Messages;
 /// <param name="PodUid">Empty if the runtime did not name the pod.</param>
 /// <param name="LinkUpTimeoutMs">How long the link may take to come up in Open vSwitch.</param>
 /// <param name="Mirrors">The port's roles in port mirrors; null if it never had any.</param>
-/// <param name="Function">The pod's interface, if the port's device is its representor; null for a veth pair.</param>
+/// <param name="Function">The pod's SR-IOV virtual function, whose representor is the port's device; null for a veth pair.</param>
 public sealed record UserBridgePort(
     string Database,
     [property: Redact(Sensitive.Identifier)] string Bridge,

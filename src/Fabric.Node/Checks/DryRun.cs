@@ -9,7 +9,7 @@ namespace Fabric.Node.Checks;
 /// <summary>Compares the flows in a journal with those that this version plans for the same state.</summary>
 internal sealed class DryRun(NodeOptions options, string journal, string version, TimeProvider time)
 {
-    /// <summary>A running agent records flows up to a second after the state that caused them.</summary>
+    /// <summary>A running agent records flows up to a second after the state that caused them, so only differences that last this long count.</summary>
     private static readonly TimeSpan RecordingDelay = TimeSpan.FromSeconds(2);
 
     /// <exception cref="HistoryException">This version can't replay the journal.</exception>

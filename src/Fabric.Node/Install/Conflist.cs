@@ -158,7 +158,8 @@ public static class Conflist
         || JsonNode.DeepEquals(plugin, PortmapEntry(hasIptables: true)) || JsonNode.DeepEquals(plugin, PortmapEntry(hasIptables: false));
 
     /// <summary>
-    /// Fabric's portmap entry. Its conditions keep host ports off virtual IPs. Their syntax chooses portmap's backend, so only a host with iptables gets them.
+    /// Fabric's portmap entry. Its conditions exclude packets to virtual IPs from host port mappings. Their iptables syntax makes portmap choose that backend,
+    /// so only a host with iptables gets them.
     /// </summary>
     private static JsonObject PortmapEntry(bool hasIptables)
     {

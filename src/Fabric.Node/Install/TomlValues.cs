@@ -2,7 +2,7 @@ using Tomlyn.Model;
 
 namespace Fabric.Node.Install;
 
-/// <summary>Reads TOML values that may be missing or of the wrong type, in which case the runtime uses its default.</summary>
+/// <summary>Reads a container runtime's TOML settings. A value may be missing or of the wrong type, in which case the runtime uses its default.</summary>
 internal static class TomlValues
 {
     public static TomlTable? GetTable(this TomlTable parent, params ReadOnlySpan<string> path)

@@ -1,6 +1,6 @@
 namespace Fabric.Ovs.OpenFlow;
 
-/// <summary>One change to the flow tables.</summary>
+/// <summary>One change to the flow tables. A flow's key is its table, priority and match.</summary>
 /// <param name="Command">What to do.</param>
 /// <param name="Flow">The flow, or for deletions the key and cookie in the form of a flow.</param>
 /// <param name="CookieMask">For changes other than Add: cookie bits that must equal the flow's; 0 for none.</param>

@@ -4,7 +4,7 @@ namespace Fabric.Ovs.OpenFlow;
 
 /// <summary>Builder methods for tunnel, register and conntrack metadata.</summary>
 /// <remarks>
-/// A valid state, which the fields of a connection's first packet need, is a ct_state with +new, +est, +rel, +rpl,
+/// Matching the fields of a connection's first packet requires a valid state: a ct_state with +new, +est, +rel, +rpl,
 /// +snat or +dnat, or with +trk-inv; Open vSwitch answers OFPBMC_BAD_PREREQ otherwise.
 /// </remarks>
 public sealed partial class Match

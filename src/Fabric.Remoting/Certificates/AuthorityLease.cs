@@ -2,7 +2,9 @@ using Fabric.Cluster;
 
 namespace Fabric.Remoting;
 
-/// <summary>Stores the CA in a lease of the cluster store. Read access to the store is then enough to join the cluster.</summary>
+/// <summary>
+/// Stores the CA of the agents' TLS certificates in a lease of the cluster store. Read access to the store is then enough to join the cluster.
+/// </summary>
 public sealed class AuthorityLease(IClusterStore store) : ISharedRecord
 {
     private const string Name = "authority/remoting";

@@ -10,7 +10,7 @@ namespace Fabric.Remoting;
 /// <param name="Members">The addresses of the agents that are up.</param>
 public sealed record AgentClusterStatus(ActorSystem? System, int? Slot, long Epoch, ImmutableArray<Address> Members)
 {
-    /// <summary>The nodes of the control members, in slot order.</summary>
+    /// <summary>The nodes of the control members, which decide which side survives a partition and may run the singletons. In slot order.</summary>
     public ImmutableArray<string> ControlNodes { get; init; } = [];
 
     /// <summary>The nodes whose agents renew a slot, but are not members of this agent's cluster.</summary>

@@ -20,7 +20,7 @@ internal sealed class MemberMode(ClusterContext context)
         {
             while (await AcquireSlotAsync(cancellationToken) is { } slot)
             {
-                // The next incarnation keeps the slot, so it answers other agents even while the store is unavailable.
+                // The next actor system (incarnation) keeps the slot, so it answers other agents even while the store is unavailable.
                 IncarnationEnd? lastEnd = null;
                 while (lastEnd is not { NeedsOtherSlot: true })
                     lastEnd = await RunIncarnationAsync(slot, lastEnd is { JoinsFirstSlot: true }, cancellationToken);

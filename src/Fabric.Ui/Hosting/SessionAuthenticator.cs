@@ -6,7 +6,7 @@ using Microsoft.AspNetCore.Components.Endpoints;
 
 namespace Fabric.Ui.Hosting;
 
-/// <summary>Authentication middleware that admits only the browser that opened the printed link.</summary>
+/// <summary>Authentication middleware that admits only the browser that opened the link that <c>fabric ui</c> prints.</summary>
 /// <remarks>
 /// Other local users can reach the port, but lack the session key. Web pages can reach it through DNS rebinding, but their Host or Origin header is not the
 /// loopback address. The key is not a cookie, because browsers send cookies to every port of a host, including other users' servers. start.js keeps it in the

@@ -3,7 +3,7 @@ using Fabric.Ui.State;
 
 namespace Fabric.Ui.Map;
 
-/// <summary>One line on the map, for all connections between the same two anchors.</summary>
+/// <summary>One line on the map, for all connections between the same two anchors (the points where lines attach to a pod's box).</summary>
 /// <param name="Path">The SVG path data.</param>
 /// <param name="X">The x coordinate of the midpoint.</param>
 /// <param name="Y">The y coordinate of the midpoint.</param>

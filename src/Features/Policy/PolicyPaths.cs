@@ -7,8 +7,8 @@ public static class PolicyPaths
     public const string Policies = "/v1/policies";
 
     /// <summary>
-    /// For other agents. Takes <c>set</c> once for each set, as NAME or NAME@DIGEST, and <c>for=all</c> if only the leader may respond. Streams
-    /// <see cref="PolicyPeersLine"/>s (NDJSON).
+    /// For other agents. Takes <c>set</c> once for each set of peer addresses, as NAME or NAME@DIGEST, and <c>for=all</c> if only the leader may respond.
+    /// Streams <see cref="PolicyPeersLine"/>s (NDJSON).
     /// </summary>
     public const string PolicyPeers = "/v1/policy-peers";
 

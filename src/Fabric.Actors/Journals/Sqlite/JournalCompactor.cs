@@ -80,6 +80,7 @@ internal sealed class JournalCompactor(SqliteNodeJournal journal, JournalWriteQu
             tally.BlockingStream ??= journal.Read(r => r.Rows.StreamOf(candidate.Pid));
     }
 
+    // Texts are interned strings, such as a flow's text, that events refer to by id. Live ones are still used by the snapshotted state.
     private async Task<long> DropTextsAsync(IReadOnlySet<long> live, CancellationToken cancellationToken)
     {
         var before = journal.Read(r => r.FirstOrdering is > 0 and var first ? first : r.LastOrdering + 1);

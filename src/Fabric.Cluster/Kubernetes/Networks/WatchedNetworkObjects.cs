@@ -6,7 +6,7 @@ using Microsoft.Extensions.Logging;
 namespace Fabric.Cluster.Kubernetes;
 
 /// <summary>Watches and updates the objects of one kind that define virtual networks. An instance runs once, for one leader term.</summary>
-/// <remarks>Used on one event loop.</remarks>
+/// <remarks>Not thread-safe: use it on a single event loop.</remarks>
 public abstract class WatchedNetworkObjects<T> : INetworkObjects
     where T : class, IApiObject
 {

@@ -6,7 +6,7 @@ using Fabric.Messages;
 
 namespace Fabric.Cluster;
 
-/// <summary>A cluster store in etcd 3.4 or later, accessed through its gRPC API.</summary>
+/// <summary>A cluster store in etcd 3.4 or later, accessed through its gRPC API. Each event stream has a head key, which records its last commit.</summary>
 /// <remarks>
 /// <para>
 /// An append is one transaction that compares the head's mod revision and puts the head and one key for the whole commit (docs/reference/actors.md;
@@ -245,7 +245,8 @@ public sealed class EtcdClusterStore : IClusterStore
         var events = ImmutableArray.CreateBuilder<EventEnvelope>();
         foreach (var change in changes)
         {
-            // A commit without events marks a replacement. One that begins the stream again follows a deletion, which this watch does not receive.
+            // A commit without events means that a snapshot has replaced the stream. One that begins the stream again follows a deletion, which this watch does
+            // not receive.
             var commit = EtcdRecords.Decode(stream, change.Kv);
             if (commit.IsEmpty || commit[0].SequenceNr == 1 && next > 1)
                 return null;

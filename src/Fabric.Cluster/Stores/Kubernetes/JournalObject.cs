@@ -4,7 +4,9 @@ using Fabric.Kubernetes;
 
 namespace Fabric.Cluster;
 
-/// <summary>One stream: its head and its newest commits. Replaced by PUT with resourceVersion, never deleted.</summary>
+/// <summary>
+/// The custom resource of one event stream: its last sequence number and newest commits. Replaced by PUT with resourceVersion, never deleted.
+/// </summary>
 internal sealed record JournalObject(ObjectMeta Metadata, JournalSpec Spec) : IApiObject
 {
     public static ResourceKind<JournalObject> Resource { get; } = new(JournalKinds.Group, JournalKinds.Version, "Journal", "journals",

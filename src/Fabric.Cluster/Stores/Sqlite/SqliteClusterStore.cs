@@ -150,7 +150,7 @@ public sealed class SqliteClusterStore : IClusterStore
         {
             var seen = _changed.Count;
             var since = Math.Max(lastVersion, 0);
-            // The counter is read first. A lease that is written in between has a higher version and comes again, which does no harm.
+            // The version counter is read first. A lease that is written in between has a higher version and comes again, which does no harm.
             var (version, changes) = await Read(
                 s => (s.Leases.ReadVersion(), s.Leases.ChangesSince(prefix, since)), cancellationToken);
             if (version < lastVersion)

@@ -5,6 +5,7 @@ using Fabric.Messages;
 namespace Fabric.Archive;
 
 /// <summary>The history server's routes (docs/reference/admin-api.md). Agents forward those that read it, under the same paths.</summary>
+/// <remarks>A segment is a file with up to an hour of a node's history, which the node's agent uploads.</remarks>
 public static class ArchiveRoutes
 {
     public const int DefaultPort = 9445;

@@ -6,7 +6,9 @@ using System.Text.Json;
 
 namespace Fabric.Archive;
 
-/// <summary>An immutable file with a header and compressed records, each a key and a value (docs/reference/archive-format.md).</summary>
+/// <summary>
+/// An immutable file with up to an hour of a node's history: a header and compressed records, each a key and a value (docs/reference/archive-format.md).
+/// </summary>
 public sealed class Segment
 {
     public const int MaxBytes = 64 << 20;

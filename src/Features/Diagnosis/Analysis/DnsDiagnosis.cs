@@ -8,7 +8,7 @@ internal static class DnsDiagnosis
 {
     private const int MaxResolvers = 3, MaxLegs = 16;
 
-    /// <summary>Plans routes to the resolvers that the clients queried, or else to the cluster's DNS Service.</summary>
+    /// <summary>Lists the connections (routes) to examine: those to the resolvers that the clients queried, or else to the cluster's DNS Service.</summary>
     /// <returns>Empty if the destination has no DNS name and no DNS query has failed.</returns>
     public static async Task<List<RoutePlan>> PlanAsync(EvidenceSource source, RoutePlan plan)
     {

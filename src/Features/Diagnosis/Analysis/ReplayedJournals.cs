@@ -3,7 +3,7 @@ using Fabric.Messages;
 
 namespace Fabric.Diagnosis;
 
-/// <summary>The open journals of an investigation. A node has several in a row if it was reinstalled, or if its archive has a gap.</summary>
+/// <summary>The node journals that one diagnosis replays. A node has several in a row if it was reinstalled, or if its archive has a gap.</summary>
 internal sealed class ReplayedJournals(EvidenceSource source) : IAsyncDisposable
 {
     private readonly Dictionary<NodeName, List<(DateTimeOffset From, NodeHistory History)>> _nodes = [];

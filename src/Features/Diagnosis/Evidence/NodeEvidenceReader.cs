@@ -9,10 +9,12 @@ using Fabric.Policy;
 
 namespace Fabric.Diagnosis;
 
-/// <summary>Reads a node's evidence from its files, even while its agent is writing.</summary>
+/// <summary>Reads the evidence for a diagnosis (pods, faults, connection attempts) from a node's files, even while its agent is writing.</summary>
 internal static class NodeEvidenceReader
 {
-    /// <summary>Allows for late recording: faults are written once probes confirm them, and port scans with the next flow records.</summary>
+    /// <summary>
+    /// Allows for late recording: faults are written once probes confirm them, and scans of pods' listening ports with the next flow records.
+    /// </summary>
     private static readonly TimeSpan s_recordingDelay = TimeSpan.FromSeconds(30);
 
     /// <summary>Attempts and scans from before the range show whether a failure had already begun, and why.</summary>

@@ -13,7 +13,7 @@ namespace Fabric.Diagnosis;
 internal sealed class TeamRuleFindings(
     TeamScope team, PolicyFindings policies, IReadOnlyDictionary<NodeName, NodeHistory> histories, CancellationToken cancellationToken)
 {
-    /// <param name="chain">Used only to select among the team's own changes.</param>
+    /// <param name="chain">The events that caused the drop. Used only to select among the team's own changes.</param>
     /// <param name="targetDenial">The denial that would also apply at the target, if the source's policies dropped the packet first.</param>
     /// <param name="last">The last moment of the period.</param>
     public async Task<Finding> DescribeAsync(

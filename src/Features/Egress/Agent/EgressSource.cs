@@ -16,7 +16,7 @@ public interface IEgressSource
     EgressObjects? Read();
 }
 
-/// <summary>Combines the cluster's streams: which pods an object selects, which addresses it has, and which nodes hold them.</summary>
+/// <summary>Combines the cluster's streams: which pods an EgressAddress selects, which addresses it has, and which nodes hold them.</summary>
 internal sealed class ClusterEgress(StreamFollower<Egresses.State> stream, ClusterAssignments cluster) : IEgressSource
 {
     private static readonly EgressObjects s_none = new([], []);

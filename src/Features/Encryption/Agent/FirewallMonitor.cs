@@ -6,7 +6,9 @@ namespace Fabric.Encryption.Agent;
 /// <remarks>Lives on the event loop.</remarks>
 internal sealed class FirewallMonitor(TimeProvider time)
 {
-    /// <summary>The readings needed to report drops. A single reading may catch a packet in flight between the two counters.</summary>
+    /// <summary>
+    /// The readings needed to report drops. A single reading may catch a packet in flight between the counters before and after the firewall.
+    /// </summary>
     private const int MinReadings = 2;
 
     /// <summary>How long a drop is reported while idle, since only new traffic can show a fix. Exceeds TCP's retransmission interval.</summary>

@@ -6,7 +6,7 @@ namespace Fabric.FlowRecords.Agent;
 
 /// <summary>Connections that differ only in their source ports, as the datapath reports them.</summary>
 /// <param name="Zone">Their conntrack zone; 0 is the host's.</param>
-/// <param name="Target">After any translation.</param>
+/// <param name="Target">The destination address after any DNAT.</param>
 internal readonly record struct ConnectionKey(ushort Zone, byte Protocol, IpAddress Source, IpAddress Target, ushort Port)
 {
     /// <summary>The destination before DNAT; null if it was not translated.</summary>

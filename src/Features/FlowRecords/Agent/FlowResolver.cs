@@ -10,7 +10,7 @@ using Fabric.Services;
 
 namespace Fabric.FlowRecords.Agent;
 
-/// <summary>An immutable snapshot of the node's state on the event loop.</summary>
+/// <summary>An immutable snapshot of the node's state, taken on the event loop.</summary>
 internal sealed record NodeSnapshot(NodeState State, ImmutableDictionary<(NetworkName? Network, IpAddress Address), TrafficEnd> Pods, AuditedPolicies Audited)
 {
     /// <summary>The node's pods as policies see them; none while policies are off.</summary>
@@ -19,7 +19,7 @@ internal sealed record NodeSnapshot(NodeState State, ImmutableDictionary<(Networ
     public DnsState Dns { get; init; } = DnsState.Empty;
 }
 
-/// <summary>Turns the datapath's sums into flow records, using only this node's local state. One thread at a time.</summary>
+/// <summary>Turns the datapath's aggregated connection counts into flow records, using only this node's local state. One thread at a time.</summary>
 /// <remarks>
 /// A connection to a Service has up to three conntrack entries on a node. The one that translates it has both the Service and the endpoint, so it
 /// becomes the record, and the others are skipped.
@@ -60,7 +60,10 @@ internal sealed class FlowResolver(NodeName node, ImmutableArray<Cidr> notMasque
         }
     }
 
-    /// <summary>Whether a flow has turned out to be only the leg to kube-proxy. The host's entry for it may be read after the bridge's.</summary>
+    /// <summary>
+    /// Whether a flow has turned out to be only a connection's first leg, from a pod to kube-proxy's DNAT. The host's entry for it may be read after the
+    /// bridge's.
+    /// </summary>
     public bool IsTranslatedByHost(TrafficFlow flow) => flow.Verdict != TrafficVerdict.Denied && (flow.Service is null || !flow.HasEndpoint)
         && IsLocalPod(flow.Source) && _translatedByHost.ContainsKey((flow.Target.Address, flow.Protocol, flow.Port));
 

@@ -4,7 +4,9 @@ using Fabric.Services;
 
 namespace Fabric.FlowRecords.Agent;
 
-/// <summary>Counts the connections of the userspace datapath by comparing dumps. It has neither events nor counters. One thread at a time.</summary>
+/// <summary>
+/// Counts the connections of the userspace datapath by comparing conntrack dumps, because that datapath has neither events nor counters. One thread at a time.
+/// </summary>
 /// <param name="runDirectory">The directory of ovs-vswitchd's control socket.</param>
 internal sealed class UserspaceConnections(ConnectionSums sums, OutcomeHints hints, string runDirectory, TimeProvider time)
 {
@@ -21,7 +23,7 @@ internal sealed class UserspaceConnections(ConnectionSums sums, OutcomeHints hin
     private HashSet<long> _previousIds = [];
     private DateTimeOffset? _dumpedAt;
 
-    /// <param name="isBaseline">True if an earlier agent has counted these connections.</param>
+    /// <param name="isBaseline">True if the agent's previous run has counted these connections.</param>
     /// <returns>False if there are too many to list.</returns>
     /// <exception cref="UnixctlException">ovs-vswitchd does not answer.</exception>
     public async Task<bool> DumpAsync(string datapathType, bool isBaseline, CancellationToken cancellationToken)

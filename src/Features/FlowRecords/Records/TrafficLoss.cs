@@ -21,7 +21,7 @@ public sealed record TrafficLoss(NodeName Node, TrafficLossKind Kind, DateTimeOf
     };
 }
 
-/// <summary>The numbers are a storage format.</summary>
+/// <summary>Why flow records are incomplete. The numbers are stored, so they must not change.</summary>
 [JsonConverter(typeof(JsonStringEnumConverter<TrafficLossKind>))]
 public enum TrafficLossKind
 {

@@ -10,7 +10,7 @@ public enum PoolAllocation
     /// <summary>Nodes take blocks, and assign addresses from them.</summary>
     Blocks,
 
-    /// <summary>Each address belongs to a claim, and is routed to the node of its pod.</summary>
+    /// <summary>Each address belongs to a PodIPClaim, and is routed to the node of its pod.</summary>
     Persistent,
 }
 

@@ -37,10 +37,10 @@ internal sealed class LocalPolicyPods(TimeProvider time, Action<PodInfo> set, Ac
 
         public bool IsAttached { get; init; }
 
-        /// <summary>On the default network. After a forced deletion, the sandboxes of two Pods have this name.</summary>
+        /// <summary>The addresses on the default network. After a forced deletion, they may belong to the sandboxes of two Pods with the same name.</summary>
         public ImmutableArray<SandboxAddress> Addresses { get; init; } = [];
 
-        /// <summary>When the pod was last requested.</summary>
+        /// <summary>When the pod's labels were last requested, as a monotonic timestamp.</summary>
         public long? RequestedAt { get; init; }
 
         /// <summary>Derived from the other properties; null while the labels are not known.</summary>

@@ -6,7 +6,7 @@ namespace Fabric.Policy;
 /// <summary>Finds the policy change that caused a verdict.</summary>
 internal sealed class PolicyCauses(NodeHistory history)
 {
-    /// <summary>How many changes to search back, since each loads a state from the journal. A block that predates them all is not recent.</summary>
+    /// <summary>How many changes to search back, since each loads a state from the journal. A denial that predates them all is not recent.</summary>
     private const int MaxChecks = 20;
 
     /// <summary>

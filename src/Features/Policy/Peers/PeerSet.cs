@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace Fabric.Policy;
 
-/// <summary>The members of one followed selector.</summary>
+/// <summary>The addresses that currently match one peer selector of policy rules.</summary>
 /// <remarks>
 /// An address may be added twice, because a new pod can get it before the old pod's deletion is known. It stays until the last pod releases it.
 /// </remarks>
@@ -12,7 +12,7 @@ internal sealed class PeerSet(PeerSelector selector)
 
     public PeerSelector Selector => selector;
 
-    /// <summary>The number of followers.</summary>
+    /// <summary>The number of subscriptions to this set.</summary>
     public int Followers { get; set; }
 
     public ImmutableSortedSet<PolicyPeer> Members { get; private set; } = [];

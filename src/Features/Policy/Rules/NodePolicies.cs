@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.Policy;
 
-/// <summary>The cluster's policies as one node applies them to its pods. Used on one loop; no clock, no I/O.</summary>
+/// <summary>The cluster's policies as one node applies them to its pods. Not thread-safe. It reads no clock and does no I/O.</summary>
 /// <remarks>
 /// Set all policies, all namespaces and the node's pods before the first <see cref="ChangeFrom"/>, which would remove the policies of unknown pods. The
 /// members of the <see cref="FollowedSelectors"/> sets may arrive later. Until then, the members in the journal stay in effect.
@@ -24,7 +24,9 @@ public sealed class NodePolicies
 
     public NodePolicies() => _services = new UsedServices(_rules.Sets);
 
-    /// <summary>The sets that the rules of this node's pods name, except IP blocks, which need no lookup. Also includes the required Service sets.</summary>
+    /// <summary>
+    /// The peer address sets that the rules of this node's pods name, except IP blocks, which need no lookup. Also includes the required Service sets.
+    /// </summary>
     public ImmutableSortedSet<PeerSelector> FollowedSelectors => _rules.Sets.FollowedSelectors;
 
     /// <summary>The followed sets whose members have not arrived yet. They match no peer, unless the journal has members for them.</summary>
@@ -174,7 +176,7 @@ public sealed class NodePolicies
 
     private void Recompute(PolicyPods.Entry pod) => Replace(pod, pod.Pod is null ? ClosedRules(pod) : pod.Pod.IsHostNetwork ? [] : MatchingRules(pod, pod.Pod));
 
-    /// <summary>A pod with unknown labels is also closed on each virtual network for which its namespace has policies.</summary>
+    /// <summary>A pod with unknown labels is also blocked on each virtual network for which its namespace has policies.</summary>
     private IEnumerable<PodRules> ClosedRules(PolicyPods.Entry pod) =>
         _bySubject.InNamespace(pod.Namespace).Where(p => p.Definition.Attachments is not null).SelectMany(p => p.Networks).Select(n => n.Network)
             .Append(null).Distinct()

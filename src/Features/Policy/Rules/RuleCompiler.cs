@@ -5,11 +5,11 @@ using Fabric.Messages;
 namespace Fabric.Policy;
 
 /// <summary>Turns a policy's rules into those that a node applies.</summary>
-/// <remarks>A rule with both numbered and named ports becomes two rules, and each domain name one. A rule that can match nothing is omitted.</remarks>
+/// <remarks>A rule with both numbered and named ports becomes two rules, and each domain name gets its own. A rule that can match nothing is omitted.</remarks>
 internal static class RuleCompiler
 {
     /// <param name="network">Null: the default network.</param>
-    /// <param name="attachments">The policy's attachments for the network; empty for the default network.</param>
+    /// <param name="attachments">The policy's NetworkAttachmentDefinitions for the network; empty for the default network.</param>
     /// <param name="allAttachments">All attachments for the network: a peer that is not selected by labels may use any of them.</param>
     public static IEnumerable<NodeRule> Compile(
         PolicyDefinition policy, NetworkName? network, ImmutableArray<string> attachments, ImmutableArray<string> allAttachments)

@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.Services;
 
-/// <summary>A change of a node's Service state: everything that changed at one moment.</summary>
+/// <summary>A change of a node's Service state: everything that changed at one moment. A frontend is one Service port in one IP family.</summary>
 /// <param name="Reason">The object changes that caused it, as a sentence: "EndpointSlice shop/web-5xq2r changed".</param>
 /// <param name="Frontends">New frontends, and those in which more than the endpoints changed, each in full.</param>
 /// <param name="Removed">The ids of frontends that are gone.</param>

@@ -6,11 +6,11 @@ using Fabric.Messages;
 
 namespace Fabric.VirtualIps.Agent;
 
-/// <summary>Asks another agent for the address assignments, because it may reach the cluster store when this one can't.</summary>
+/// <summary>Asks another agent which node announces each virtual IP, because it may reach the cluster store when this one can't.</summary>
 /// <param name="remoting">Null: other agents can't be asked.</param>
 internal sealed class RemoteAssignments(AgentRemoting? remoting, NodeProjection projection)
 {
-    /// <param name="after">The last event that this agent knows.</param>
+    /// <param name="after">The sequence number of the last assignment event that this agent knows.</param>
     /// <returns>Null if the agent does not answer.</returns>
     public async Task<KnownAssignments?> QueryAsync(NodeName node, long after, CancellationToken cancellationToken)
     {

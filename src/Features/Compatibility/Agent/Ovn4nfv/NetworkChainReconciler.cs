@@ -13,7 +13,10 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Fabric.Compatibility.Agent;
 
-/// <summary>This node's part of the NetworkChaining chains: which pods forward packets on its networks, and the routes of its own pods.</summary>
+/// <summary>
+/// Applies ovn4nfv's service chains (NetworkChaining objects) on this node: which pods forward packets on its networks (transit pods), and the routes of its
+/// own pods.
+/// </summary>
 /// <remarks>
 /// Lives on the event loop. The configuration is journalled, so a node that starts without the API server forwards as before. A user who can annotate a pod
 /// could claim another pod's address for it. So this node trusts the API server's data about its own pods only if the journal agrees.

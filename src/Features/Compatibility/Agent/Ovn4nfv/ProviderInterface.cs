@@ -26,7 +26,7 @@ public sealed record ProviderInterface(
                 if (!ushort.TryParse(vlan.VlanId, NumberStyles.None, CultureInfo.InvariantCulture, out var id) || id is 0 or > 4094)
                     throw new FormatException($"spec.vlan.vlanId must be a number from 1 to 4094, not '{vlan.VlanId}'");
                 var name = Interface("spec.vlan.providerInterfaceName", vlan.ProviderInterfaceName);
-                // This is the plugin's default name.
+                // INTERFACE.VLAN is ovn4nfv's default name.
                 var logical = string.IsNullOrEmpty(vlan.LogicalInterfaceName) ? $"{name}.{id}" : vlan.LogicalInterfaceName;
                 return Create(name, Interface("spec.vlan.logicalInterfaceName", logical), id,
                     "spec.vlan", "vlanNodeSelector", vlan.VlanNodeSelector, vlan.NodeLabelList);

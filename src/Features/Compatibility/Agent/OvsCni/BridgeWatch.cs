@@ -6,7 +6,7 @@ namespace Fabric.Compatibility.Agent;
 
 /// <summary>Watches OVSDB for the names of all Open vSwitch bridges, regardless of their creator.</summary>
 /// <remarks>
-/// It has its own session, which monitors one column. So it is independent of the driver's session, and works while the driver waits for ovs-vswitchd.
+/// It has its own session, which monitors one column. So it is independent of the agent's main session, and works while that one waits for ovs-vswitchd.
 /// While ovsdb-server is down, the last names stay valid, because its restart does not add or remove bridges. Lives on the event loop.
 /// </remarks>
 /// <param name="database">unix: and the absolute path of the database's socket.</param>

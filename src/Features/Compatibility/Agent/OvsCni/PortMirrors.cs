@@ -42,7 +42,7 @@ internal sealed class PortMirrors(NodeName node)
         && (mirror.Output is not { } output || isConsumer != false && output == port);
 
     /// <summary>Removes a port from a mirror.</summary>
-    /// <param name="isConsumer">Which of the port's roles to remove; null for all.</param>
+    /// <param name="isConsumer">True removes the port as the mirror's output, false as a mirrored port, and null as both.</param>
     public static OvsdbTransaction RemovePort(MirrorRow mirror, Guid port, bool? isConsumer) => OvsdbTransaction.Empty.With(new OvsdbOperation.Mutate(
         "Mirror", [OvsdbCondition.Row(mirror.Uuid)],
         [.. s_portColumns.Where(c => isConsumer is null || isConsumer == (c == Output)).Select(c => new OvsdbMutation(c, OvsdbMutator.Delete, port))]));

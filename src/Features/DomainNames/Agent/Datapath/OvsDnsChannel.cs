@@ -3,7 +3,8 @@ using Fabric.Ovs.OpenFlow;
 namespace Fabric.DomainNames.Agent;
 
 /// <summary>
-/// Uses dedicated OpenFlow connections, so that a DNS answer never waits behind the reconciler's bundles and dumps. The first one sends all changes.
+/// Exchanges intercepted DNS answers with the bridge over dedicated OpenFlow connections, so that they never wait behind the reconciler's bundles and dumps.
+/// The first connection sends all flow changes.
 /// </summary>
 internal sealed class OvsDnsChannel(Action changed) : IDnsChannel
 {

@@ -5,7 +5,7 @@ using Fabric.Policy;
 
 namespace Fabric.DomainNames.Agent;
 
-/// <summary>One pod's unread packets, its answers, and the flows that the bridge has for them.</summary>
+/// <summary>One pod's intercepted DNS packets that await parsing, its DNS answers, and the bridge's flows for the resolved addresses.</summary>
 internal sealed class PodLearner
 {
     private readonly Dictionary<IpAddress, ImmutableArray<Flow>> _installed = [];
@@ -37,7 +37,7 @@ internal sealed class PodLearner
 
     public DateTimeOffset? UnwatchedAt { get; private set; }
 
-    /// <summary>The addresses that it had when it was last watched.</summary>
+    /// <summary>The pod's own addresses when its answers were last intercepted.</summary>
     public ImmutableArray<IpAddress> Addresses { get; private set; } = [];
 
     public AnswerTable Answers { get; }

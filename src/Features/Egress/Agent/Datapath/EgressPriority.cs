@@ -8,12 +8,14 @@ internal static class EgressPriority
 {
     public static class Classifier
     {
+        /// <summary>Learns a flow from a peer's redirect packet, which says that an egress IP has moved to that peer.</summary>
         public const ushort Redirect = 107;
         public const ushort Reply = 105;
     }
 
     public static class ConntrackState
     {
+        /// <summary>Drops packets that a peer sends as replies, but that conntrack does not see as replies.</summary>
         public const ushort NotReply = 250;
     }
 

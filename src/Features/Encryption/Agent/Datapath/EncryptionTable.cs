@@ -15,7 +15,7 @@ internal sealed class EncryptionTable(WireGuardSettings settings) : IDisposable
 
     private OwnedTable Table => _table ??= new OwnedTable(Name);
 
-    /// <summary>The addresses that <see cref="Write"/> was last given; null before that.</summary>
+    /// <summary>The tunnel endpoints whose packets must not bypass WireGuard, as of the last <see cref="Write"/>; null before that.</summary>
     public ImmutableHashSet<IpAddress>? GuardedVteps { get; private set; }
 
     /// <param name="guarded">The addresses whose tunnel packets must not bypass WireGuard.</param>

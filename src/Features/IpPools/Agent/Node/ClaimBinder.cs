@@ -8,10 +8,10 @@ using Fabric.Messages;
 
 namespace Fabric.IpPools.Agent;
 
-/// <summary>Binds claims to this node's pods, and unbinds them when the pods are gone. Lives on the event loop.</summary>
+/// <summary>Binds PodIPClaims (persistent pod IPs) to this node's pods, and unbinds them when the pods are gone. Lives on the event loop.</summary>
 internal sealed class ClaimBinder(LocalPools local, LocalBlocks blocks, AllocationFollower cluster, KnownPods pods, OwnNode node, TimeProvider time)
 {
-    /// <summary>How long an ADD waits for the previous pod's node. The kubelet would try again only after ten seconds or more.</summary>
+    /// <summary>How long an ADD waits for the previous pod's node to unbind the claim. The kubelet would try again only after ten seconds or more.</summary>
     private static readonly TimeSpan s_handoverTimeout = TimeSpan.FromSeconds(3);
 
     private readonly Dictionary<AttachmentId, (string Claim, PodRef Pod)> _pendingAdds = [];

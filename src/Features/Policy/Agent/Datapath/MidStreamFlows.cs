@@ -50,7 +50,7 @@ internal static class MidStreamFlows
         PolicyFlowPart Part(ushort priority, Match match, ActionList actions) => new(owner, Key(PipelineTable.MidStream, priority, match), 0, actions);
     }
 
-    // The fallback if the pod can't be scanned: ports from this number up are mostly client ports.
+    // The fallback if the pod's listening ports can't be read: ports from this number up are mostly client ports.
     private const ushort FirstClientPort = 0x8000;
 
     private static FlowKey Key(PipelineTable table, ushort priority, Match match) => new((byte)table, priority, match);

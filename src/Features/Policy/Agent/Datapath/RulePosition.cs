@@ -6,6 +6,7 @@ using static Fabric.Datapath.Pipeline.PipelineSteps;
 namespace Fabric.Policy.Agent;
 
 /// <summary>The table and priorities of a policy rule's flows, and the actions for a packet that matches the rule.</summary>
+/// <remarks>Overlapping NetworkPolicy rules are in different lookup rounds: a packet that matches none is resubmitted with the next round's number.</remarks>
 /// <param name="Priority">The priority of the flows for the rule's conditions.</param>
 /// <param name="VerdictPriority">The priority of the flow for packets that meet all of them.</param>
 /// <param name="Clauses">

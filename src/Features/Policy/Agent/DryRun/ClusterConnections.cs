@@ -101,7 +101,7 @@ internal sealed class ClusterConnections(
         }
     }
 
-    /// <summary>Call this on the event loop. The result, which is null for all pods, can be called on any thread.</summary>
+    /// <summary>A filter for the pods in the scopes; null means all pods. Create it on the event loop; it can then be used on any thread.</summary>
     private Func<RecordedPod, bool>? CreatePodFilter(ImmutableArray<PodScope> scopes)
     {
         var namespaces = policies.WatchedObjects?.Namespaces;

@@ -6,7 +6,7 @@ using Fabric.Messages;
 
 namespace Fabric.Routing.Agent;
 
-/// <summary>The routing rules and tables of direct routing.</summary>
+/// <summary>The routing rules and tables of direct routing, which sends pods' packets to other nodes without encapsulation.</summary>
 /// <remarks>
 /// All packets to pods go into the bridge, except those that come out of it with <see cref="RoutingLayout.DirectMark"/>. These take a peer's address
 /// as their next hop, or else the main table. So the main table has only the underlay's own routes, and nothing is copied from it that
@@ -80,6 +80,7 @@ public static class DirectRoutes
         });
     }
 
+    /// <summary>The route that sends oversize packets back to the bridge with the tunnel's MTU. Also sets its next hop's neighbor entry.</summary>
     private static Route PrepareOversizeRoute(RouteNetlink host, Cidr podCidr, int gateway, int mtuBytes)
     {
         var nextHop = IpAddress.Parse(podCidr.IsV6 ? "fe80::fab:4" : "169.254.1.4").ToIPAddress();

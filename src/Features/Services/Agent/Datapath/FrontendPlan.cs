@@ -22,7 +22,7 @@ internal sealed class FrontendPlan(
     private readonly Dictionary<IpAddress, int> _portCounts = [];
     private ServiceState _lastState = ServiceState.Empty;
 
-    /// <summary>Returns the plan with the flows of these Services.</summary>
+    /// <summary>Returns the plan (the desired flows, by owner) with the flows of these Services.</summary>
     public Plan Update(Plan plan, ServiceState services)
     {
         if (ReferenceEquals(services, _lastState))

@@ -10,7 +10,9 @@ internal static class ServicePriority
     {
         public const ushort HairpinFragment = 310;
         public const ushort HairpinReply = 300;
+        /// <summary>For IP fragments on the userspace datapath.</summary>
         public const ushort Reorder = 260;
+        /// <summary>Looks fragments and ICMP errors up in the Services' conntrack zone, without NAT.</summary>
         public const ushort LookUp = 250;
         public const ushort LookupHit = 240;
         public const ushort SourceRange = 210;

@@ -2,7 +2,9 @@ using System.Collections.Immutable;
 
 namespace Fabric.VirtualIps.Agent;
 
-/// <summary>Orders and completes the requests of all claims, so that none takes an address that another one depends on.</summary>
+/// <summary>
+/// Orders and completes the virtual IP requests of all claims (Services and other objects), so that none takes an address that another one depends on.
+/// </summary>
 internal static class AddressRequests
 {
     /// <returns>First the requests for an address that clients already use, then those for a specific address, then those for any.</returns>

@@ -10,7 +10,7 @@ namespace Fabric.VirtualIps.Agent;
 /// <summary>Announces new virtual IPs to the neighbors: immediately and again over the next seconds, because a frame may be lost or arrive too early.</summary>
 /// <remarks>
 /// Later announcements correct neighbors that have since received one from a previous owner. They are sent only on renewal, when the agent knows that it still
-/// owns the address.
+/// owns the address. Renewal extends the address's limited lifetime in the kernel.
 /// </remarks>
 /// <param name="addressLock">Held while addresses change, so that an address that has just moved to another node is not announced.</param>
 /// <param name="log">Receives send failures.</param>

@@ -8,7 +8,7 @@ using Microsoft.Extensions.Logging;
 namespace Fabric.VirtualIps.Agent;
 
 /// <summary>The cluster's AddressPools, and the objects that claim their addresses. An instance serves one leader term.</summary>
-/// <remarks>Used on one loop.</remarks>
+/// <remarks>Not thread-safe: use it on a single event loop.</remarks>
 /// <param name="otherSources">The kinds of claims other than Services.</param>
 /// <param name="node">The source of the Events on the objects.</param>
 /// <param name="log">Receives a failure message, only once while the failure lasts.</param>
