@@ -128,7 +128,7 @@ internal sealed unsafe class AgentConnection : IDisposable
     {
         var control = new Libc.DescriptorControl
         {
-            Length = 20,
+            Length = 20, // CMSG_LEN(sizeof(int))
             Level = Libc.SolSocket,
             Type = Libc.ScmRights,
             Descriptor = descriptor,

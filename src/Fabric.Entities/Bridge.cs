@@ -7,7 +7,7 @@ using Fabric.Messages;
 
 namespace Fabric.Entities;
 
-/// <summary>The integration bridge's configuration and port numbers. An attachment has at most one number, and a number at most one owner.</summary>
+/// <summary>The integration bridge's configuration and ofports. An attachment (a pod interface) has at most one ofport, which it never shares.</summary>
 public sealed class Bridge : IEntity<Bridge.State>
 {
     public const string PersistenceKind = "bridge";
@@ -38,6 +38,7 @@ public sealed class Bridge : IEntity<Bridge.State>
         /// <param name="MtuBytes">As <see cref="BridgeEvent.BridgeConfigured.DirectMtuBytes"/>.</param>
         public sealed record SetDirectMtu(int? MtuBytes) : Command;
 
+        /// <summary>Lowers the MTU by the overhead of an outer encapsulation, such as WireGuard.</summary>
         /// <param name="Bytes">As <see cref="BridgeEvent.BridgeConfigured.ReservedBytes"/>.</param>
         public sealed record ReserveMtuBytes(int Bytes) : Command;
 

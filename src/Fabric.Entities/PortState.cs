@@ -5,7 +5,7 @@ using Fabric.Messages;
 
 namespace Fabric.Entities;
 
-/// <summary>The lifecycle stage of an attachment.</summary>
+/// <summary>The lifecycle stage of an attachment (a pod interface).</summary>
 [JsonConverter(typeof(JsonStringEnumConverter<PortStage>))]
 public enum PortStage
 {
@@ -29,6 +29,7 @@ public enum PortStage
 }
 
 /// <summary>A <see cref="Port"/>'s state.</summary>
+/// <remarks><c>Attempt</c> grows with each ADD and DEL, so that late results are ignored. <c>IsOrphaned</c>: the pod died without a DEL.</remarks>
 /// <param name="Request">The last request; null after detachment.</param>
 /// <param name="Assigned">Addresses by pool.</param>
 /// <param name="Allocators">
@@ -87,7 +88,7 @@ public sealed record PortState(
             Assigned = Assigned.SetItem(assigned.Pool, assigned),
         }),
         PortEvent.OfPortAssigned assigned => AdvanceIfComplete(this with { OfPort = assigned.OfPort }),
-        // Ready keeps the MAC that the attachment was made with. A repeated ADD answers with that one.
+        // The Ready property keeps the original MAC, which a repeated ADD returns.
         PortEvent.MacChanged changed => WithRequest(r => r with { Mac = changed.Mac }),
         PortEvent.MtuChanged changed => WithRequest(r => r with { MtuBytes = changed.MtuBytes }),
         PortEvent.LinkRepaired => this,
@@ -123,7 +124,7 @@ public sealed record PortRecord(
     PortEvent.AttachmentRequested Request, ImmutableArray<PortEvent.AddressAssigned> Assigned, OfPort OfPort,
     NetworkEvent.NetworkJoined? Network = null)
 {
-    /// <summary>The blocks that contain its addresses, except each pool's first block; null if there are no others.</summary>
+    /// <summary>The address pool blocks (CIDRs) that contain its addresses, except each pool's first block; null if there are no others.</summary>
     public ImmutableArray<PoolBlock>? Blocks { get; init; }
 
     public PoolBlock? BlockOf(PortEvent.AddressAssigned assigned) => Blocks?.FirstOrDefault(block => block.Cidr.Contains(assigned.Address.Address));

@@ -48,7 +48,7 @@ internal sealed partial class EntityActor<TState>
                     Reply(reject.Topic, new AskResult.Rejected(reject.Reason));
                     break;
                 case Effect.Ask ask:
-                    // The outcome goes through the host, because this actor may be passivated by then.
+                    // The outcome goes through the entity host, because this actor may be passivated by then.
                     _host.Ask(ask.To, ask.Command, new AskContext(correlation, _host.Options.InternalAskDeadline, causation), result =>
                         _host.Tell(slot.Id, new AskOutcome(ask.To, ask.Attempt, result), correlation, causation));
                     break;

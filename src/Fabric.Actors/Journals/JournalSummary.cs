@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.Actors;
 
-/// <summary>Counts and sizes of what a journal's file holds.</summary>
+/// <summary>Counts and sizes of what a journal's file holds. <c>Texts</c> counts the interned strings that events refer to by id.</summary>
 /// <param name="LogBytes">The write-ahead log, which is not in the file yet.</param>
 /// <param name="FreeBytes">Pages of the file that hold nothing.</param>
 /// <param name="States">The journal positions of the state snapshots, oldest first; any state from the first one on can be rebuilt.</param>
@@ -30,11 +30,11 @@ public sealed record JournalSummary(
         : States.Where(s => s >= Extent.DroppedThrough).Cast<long?>().FirstOrDefault();
 }
 
-/// <summary>The number of events that have one manifest.</summary>
+/// <summary>The number of events of one type, which the manifest names.</summary>
 public sealed record JournalKindCount(string Manifest, long Events);
 
-/// <summary>A day in UTC.</summary>
-/// <param name="Bytes">Its share of the file, by the number of its events.</param>
+/// <summary>The journal's growth on one UTC day.</summary>
+/// <param name="Bytes">The day's share of the file size, estimated from its number of events.</param>
 public sealed record JournalDay(DateOnly Day, long Events, long Bytes);
 
 /// <summary>An event's position in the journal and in its stream.</summary>

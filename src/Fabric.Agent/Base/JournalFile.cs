@@ -15,6 +15,7 @@ public static class JournalFile
     {
         if (SqliteLibrary.Current.Warning is { } warning)
             log.LogWarning("{Problem}", warning);
+        // The incarnation grows with each start of the agent, so only the first start expects no file.
         var isMissing = incarnation > 1 && !File.Exists(path);
         try
         {

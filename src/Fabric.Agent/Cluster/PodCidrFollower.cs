@@ -7,7 +7,7 @@ using Microsoft.Extensions.Logging;
 namespace Fabric.Agent.Cluster;
 
 /// <summary>Passes this node's pod CIDRs (blocks) and the cluster's CIDRs to the reconciler.</summary>
-/// <param name="onConfirmed">Called once the stream has been read to its end and the node has applied its pod CIDRs.</param>
+/// <param name="onConfirmed">Called once the cluster's pod CIDR stream has been read to its end and the node has applied its pod CIDRs.</param>
 public sealed class PodCidrFollower(NodeParameters node, PodCidrReconciler reconciler, Action onConfirmed, ILogger<PodCidrFollower> log)
     : StreamFollower<PodCidr.State>(new PodCidr(), PodCidr.Id(node.Options.ClusterName), inUse: state => StateInUse.PodCidrs(node, state))
 {
@@ -16,7 +16,7 @@ public sealed class PodCidrFollower(NodeParameters node, PodCidrReconciler recon
     /// <summary>CIDRs in this node's options that the cluster does not have. The cluster's CIDRs take precedence, so this is only reported, once.</summary>
     public ImmutableArray<Cidr> UnusedCidrs { get; private set; } = [];
 
-    // Copy only events about this node's own blocks, and those that concern all nodes. Other nodes' blocks are known from the mesh.
+    // Copy to the node's journal only events about its own blocks or about all nodes. Other nodes' blocks come from the tunnel mesh's stream.
     protected override bool IsRelevant(IEvent e) => e switch
     {
         PodCidrEvent.PodCidrAssigned assigned => assigned.NodeUid == node.NodeUid,

@@ -8,7 +8,7 @@ using Fabric.Messages;
 
 namespace Fabric.Agent.CniServer;
 
-/// <summary>Turns an ADD into an attachment on Fabric's bridge: joins its network, gets delegated addresses, and calls the port entity.</summary>
+/// <summary>Attaches a pod interface to Fabric's bridge for a CNI ADD: joins its network, runs any IPAM plugin, and asks the port's actor.</summary>
 /// <remarks>Lives on the event loop.</remarks>
 internal sealed class Attacher(
     IEntityHost host, NodeProjection projection, IKernel kernel, Func<CniSettings> settings, NetworkReconciler networks, DelegatedAddresses delegated,

@@ -7,7 +7,7 @@ using Fabric.Messages;
 
 namespace Fabric.Agent.CniServer;
 
-/// <summary>Detaches an attachment of any plugin, also while Open vSwitch or the journal is unavailable. Lives on the event loop.</summary>
+/// <summary>Detaches a pod interface of any CNI plugin type, even while Open vSwitch or the journal is unavailable. Lives on the event loop.</summary>
 public sealed class Detacher(IEntityHost host, Reconciler reconciler, UnjournalledDetacher unjournalled, PendingAdds pending)
 {
     private const string OvsUnavailable = "Open vSwitch does not answer; the detachment continues when it answers again";

@@ -6,7 +6,7 @@ namespace Fabric.Agent.CniSpec;
 /// <summary>A network configuration that passed every check.</summary>
 /// <param name="CniVersion">The version to answer in: the configuration's, or the highest supported of its
 /// cniVersions.</param>
-/// <param name="MtuBytes">0: the fabric's.</param>
+/// <param name="MtuBytes">0 selects the network's default MTU.</param>
 /// <param name="Ipam">Null: Fabric assigns the addresses.</param>
 /// <param name="Mac">The requested MAC; runtimeConfig.mac wins over args.cni.mac, which wins over CNI_ARGS.</param>
 /// <param name="Ips">The requested addresses; runtimeConfig.ips wins over args.cni.ips, which wins over CNI_ARGS.</param>
@@ -15,7 +15,7 @@ namespace Fabric.Agent.CniSpec;
 /// <param name="Raw">The bytes from stdin, which delegated plugins receive unchanged.</param>
 /// <param name="VirtualNetwork">The key <c>network</c>; null for the default network.</param>
 /// <param name="HasNetworkKey">The key <c>network</c> is present, <c>default</c> included.</param>
-/// <param name="Annotations">The parts that come from the pod's annotations.</param>
+/// <param name="Annotations">The settings that come from the pod's annotations.</param>
 public sealed record CniConfiguration(
     string CniVersion,
     NetworkName Network,

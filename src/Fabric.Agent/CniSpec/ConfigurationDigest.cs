@@ -14,8 +14,8 @@ namespace Fabric.Agent.CniSpec;
 /// <remarks>
 /// SHA-256, lower-case hex, over the configuration with members in ordinal order and without whitespace. It omits members that belong to one call (prevResult,
 /// everything under <c>cni.dev/</c>) or to the exchange between runtime and agent (cniVersion, cniVersions, agentSocket, capabilities). Of args, runtimeConfig
-/// and CNI_ARGS only the requested MAC and addresses count. The digest is journalled, so changing its form makes every repeated ADD across an upgrade an error
-/// 105. Settings from a pod's annotations are appended to the digest as text.
+/// and CNI_ARGS only the requested MAC and addresses count. The digest is journalled, so changing its form makes every repeated ADD across an upgrade fail with
+/// CNI error 105 (attached with another configuration). Settings from a pod's annotations are appended to the digest as text.
 /// </remarks>
 public static class ConfigurationDigest
 {

@@ -15,7 +15,7 @@ public sealed record HostRequirements
     /// <summary>The UDP ports that must be open between nodes. The ports are null while the feature is off.</summary>
     public ImmutableArray<(UdpPortSet Set, int[]? Ports)> UdpPorts { get; init; } = [];
 
-    /// <summary>The prefixes of other programs' devices that may have routes into the pod CIDRs.</summary>
+    /// <summary>The name prefixes of other programs' network devices, such as <c>cni0</c>, that may have routes into the pod CIDRs.</summary>
     public ImmutableArray<string> PodDevices { get; init; } = [];
 
     /// <summary>The requirements of all features together.</summary>

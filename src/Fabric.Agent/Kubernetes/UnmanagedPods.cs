@@ -8,8 +8,8 @@ namespace Fabric.Agent.Kubernetes;
 
 /// <summary>Lists the pods that predate this agent's installation. Their traffic is not forwarded, and they must be recreated to get a network.</summary>
 /// <remarks>
-/// A forced uninstall leaves such pods, and so does another network plugin. They are searched for only once, because later the API server briefly shows each
-/// pod after it was detached. Lives on the event loop.
+/// A forced uninstall leaves such pods, and so does another network plugin. They are searched for only once, because later searches would also find each
+/// newly detached pod that the API server still lists. Lives on the event loop.
 /// </remarks>
 /// <param name="pods">The pods of this node; null until the watch has synced.</param>
 public sealed class UnmanagedPods(Func<IEnumerable<PodSummary>?> pods, ILogger<UnmanagedPods> log) : IAgentPart, IStatusSource

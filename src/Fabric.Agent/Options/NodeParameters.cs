@@ -12,7 +12,7 @@ namespace Fabric.Agent.Options;
 public sealed record NodeParameters(
     NodeOptions Options, string NodeUid, ImmutableArray<IpAddress> Vteps, int MtuBytes, string BootId, string Version)
 {
-    /// <summary>Must be raised whenever the flows of the same state change, so that the journal says which code programmed them.</summary>
+    /// <summary>Increment it when a code change yields other flows for the same node state, so that the journal shows which code programmed them.</summary>
     public const int PipelineVersion = 3;
 
     public static InterfaceName TunnelPort { get; } = new("fabric-tunnel");
@@ -26,7 +26,7 @@ public sealed record NodeParameters(
     /// <summary>The event catalog, snapshot interval and retention of the cluster's streams.</summary>
     public ClusterStreamSettings Streams { get; init; } = ClusterStreamSettings.Default;
 
-    /// <summary>The default network: one for each cluster.</summary>
+    /// <summary>The name of the default pod network, which is named after the cluster.</summary>
     public string Network => Options.ClusterName;
 
     public PodMtu Mtu => new(Options, Vteps);

@@ -26,7 +26,7 @@ internal static class PodSpecs
         return spec;
     }
 
-    // The deadline ends a pod whose command was killed before it could clean up. nodeName bypasses the scheduler, so cordoned nodes are checked too.
+    // The deadline ends the pod if the CLI is killed before it can clean up. nodeName bypasses the scheduler, so cordoned nodes are checked too.
     private static JsonObject Spec(Installation installation, string node, string security)
     {
         var spec = JsonNode.Parse($$$"""

@@ -3,7 +3,7 @@ using Fabric.Messages;
 
 namespace Fabric.Cluster;
 
-/// <summary>A handle to this agent's actor for one cluster entity. Used on the event loop.</summary>
+/// <summary>A handle to this agent's actor for one cluster entity (event-sourced state in the store that all agents share). Used on the event loop.</summary>
 public abstract class ClusterEntity
 {
     /// <summary>A command that has waited this long is probably obsolete. Each store call times out much sooner.</summary>

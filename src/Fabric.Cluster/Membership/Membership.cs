@@ -9,9 +9,9 @@ namespace Fabric.Cluster;
 
 /// <summary>The cluster's members. Each node name belongs to one uid at a time, each uid to one name, and a member's incarnation only grows.</summary>
 /// <remarks>
-/// Only the leader reports leases, and expires them by its own clock. Operators' commands come from any node. An expired lease only makes a member
+/// Only the leader observes node leases, and expires them by its own clock. Operators' commands come from any node. An expired lease only makes a member
 /// Unreachable. Down requires a graceful shutdown, or another node with its name. Removed requires an explicit request or the removal timeout. A removed
-/// uid can rejoin only with a higher incarnation, which its agent takes after learning of the removal.
+/// uid can rejoin only with a higher incarnation, which its agent takes after learning of the removal. Each agent start also increments it.
 /// </remarks>
 public sealed class Membership : IReplicatedEntity<Membership.State>
 {
@@ -50,7 +50,7 @@ public sealed class Membership : IReplicatedEntity<Membership.State>
         /// </param>
         public sealed record Remove(NodeName Node, string? Uid, bool IsForced, string Reason, NodeLeaseRecord? Lease = null) : Command;
 
-        /// <summary>Removes members that were Unreachable or Down for the removal timeout. They leave the meshes, but keep their CIDRs.</summary>
+        /// <summary>Removes members that were Unreachable or Down for the removal timeout. They lose their tunnels, but keep their CIDRs.</summary>
         public sealed record RemoveUnresponsive(ImmutableArray<UnresponsiveMember> Members, string Reason) : Command;
 
         /// <summary>Removes members whose Node objects were deleted. The deletion confirms that the machines are gone, so their CIDRs are released.</summary>

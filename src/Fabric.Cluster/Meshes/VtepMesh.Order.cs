@@ -3,7 +3,7 @@ using Fabric.Messages;
 
 namespace Fabric.Cluster;
 
-/// <summary>Orders the mesh's events so that no address ever belongs to two nodes.</summary>
+/// <summary>Orders the tunnel mesh's join and leave events so that no address ever belongs to two nodes.</summary>
 public sealed partial class VtepMesh
 {
     /// <summary>A member acquires an address only after its previous owner has released it. To break a cycle, one member leaves the mesh and rejoins.</summary>

@@ -77,8 +77,8 @@ internal sealed class PodCidrController(LeaderTerm term)
     }
 
     /// <summary>
-    /// Reads the pod CIDRs in the NodeNetworks once per term, before the first assignment. If the store loses assignments later, the leader's replica restores
-    /// them.
+    /// Reads the pod CIDRs in the NodeNetworks once per term, before the first assignment. If the store loses assignments later, the leader restores
+    /// them from its copy of the stream.
     /// </summary>
     private async Task<ImmutableSortedDictionary<Cidr, NodeName>?> ReadReportedAsync(CancellationToken cancellationToken)
     {

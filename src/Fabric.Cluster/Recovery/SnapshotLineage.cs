@@ -5,7 +5,7 @@ using Fabric.Messages;
 
 namespace Fabric.Cluster;
 
-/// <summary>Records which events a snapshot includes. After pruning, only this distinguishes them from lost events with the same numbers.</summary>
+/// <summary>Records which events a snapshot includes. A store that loses events reuses their numbers; after pruning, only this tells them apart.</summary>
 /// <remarks>An ordinary snapshot has the additional JSON property <c>lineage</c>, with one range for each run of events by the same agent.</remarks>
 internal static class SnapshotLineage
 {

@@ -5,8 +5,8 @@ namespace Fabric.Cluster;
 
 /// <summary>The settings that all nodes of a cluster share. The first leader records them.</summary>
 /// <param name="Cluster">The key of the <c>membership</c> and <c>podcidr</c> streams.</param>
-/// <param name="LeaseDuration">Applies to node leases and to the singleton lease.</param>
-/// <param name="RemovalAfter">A member that is Unreachable or Down for this long leaves the meshes, but keeps its CIDR. Null disables this.</param>
+/// <param name="LeaseDuration">Applies to node leases and to the leader election lease.</param>
+/// <param name="RemovalAfter">A member that is Unreachable or Down for this long loses its tunnels, but keeps its CIDR. Null disables this.</param>
 /// <param name="Quarantine">How long a released pod CIDR is withheld from other nodes.</param>
 /// <param name="PodCidrSource"><see cref="PodCidr.SourceFabric"/> or <see cref="PodCidr.SourceKubernetes"/>.</param>
 /// <param name="Meshes">The overlay networks that every node is in.</param>

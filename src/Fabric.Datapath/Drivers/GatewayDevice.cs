@@ -164,6 +164,7 @@ public sealed class GatewayDevice(RouteNetlink host, Sysctl sysctl, HostConnecti
             GatewayDevice = request.Interface.Value,
             ClusterCidrs = [.. request.ClusterCidrs.Select(ToNetwork)],
             NoMasqueradeCidrs = [.. request.NoMasqueradeCidrs.Select(ToNetwork)],
+            // Address 2 of a pod CIDR is the host's source address towards pods.
             HostIdentityV4 = request.PodCidrs.Where(c => !c.IsV6).Select(c => c.At(2).ToIPAddress()).FirstOrDefault(),
             HostIdentityV6 = request.PodCidrs.Where(c => c.IsV6).Select(c => c.At(2).ToIPAddress()).FirstOrDefault(),
             OverlayUdpPort = request.Overlay == OverlayKind.Gre ? null : request.OverlayPort,

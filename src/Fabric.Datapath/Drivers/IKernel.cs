@@ -18,7 +18,7 @@ public interface IKernel
     Task<IAsyncEnumerable<MacAddress>> WatchMacAsync(AttachmentId attachment, Sandbox sandbox, CancellationToken cancellationToken);
 
     /// <summary>
-    /// Removes the pod's interface. When this returns, both names are free for the next attachment; the deletion itself is slow and goes on in the
+    /// Removes the pod's interface. When this returns, the names of both veth ends can be reused; the deletion itself is slow and goes on in the
     /// background. A link of another attachment is left alone. A missing link is a success.
     /// </summary>
     /// <param name="sandbox">Null if the namespace is not open.</param>
@@ -159,7 +159,7 @@ public sealed record GatewayRequest(
 {
     public ImmutableArray<PodHostPort> HostPorts { get; init; } = [];
 
-    /// <summary>The Services' addresses, which are never the node's own.</summary>
+    /// <summary>The Service CIDRs. An address in them never counts as one of the node's own.</summary>
     public ImmutableArray<Cidr> ServiceCidrs { get; init; } = [];
 
     /// <summary>The features' host configurations. Each must be of a different type.</summary>

@@ -11,8 +11,8 @@ namespace Fabric.Datapath.Pipeline;
 /// decapsulate it, with an inner source of the pod's choice.
 /// </summary>
 /// <remarks>
-/// The guard precedes connection tracking, so it also applies to established connections. The host's forward chain drops packets that are addressed
-/// to an overlay port only after DNAT on the host.
+/// The guard precedes connection tracking, so it also applies to established connections. The host's forward chain covers the remaining case: packets
+/// that DNAT on the host redirects to an overlay port.
 /// </remarks>
 internal static class OverlayGuard
 {

@@ -69,11 +69,11 @@ public sealed class FlowOrigins(IEnumerable<CauseRule> rules)
     /// <summary>Finds the owners of flows by their cookies. Only recently changed owners are known.</summary>
     public IEnumerable<PersistenceId> OwnersOf(IEnumerable<ulong> cookies)
     {
-        var causes = cookies.Select(c => Cookie.TryRead(c, out var cookie) ? (long)cookie.OwnerId : 0).ToHashSet();
-        return causes.Count == 0 ? [] : _byOwner.Keys.Concat(_recent.Keys).Where(o => causes.Contains(CookieCause.Of(o).Id));
+        var ownerIds = cookies.Select(c => Cookie.TryRead(c, out var cookie) ? (long)cookie.OwnerId : 0).ToHashSet();
+        return ownerIds.Count == 0 ? [] : _byOwner.Keys.Concat(_recent.Keys).Where(o => ownerIds.Contains(CookieCause.Of(o).Id));
     }
 
-    /// <summary>Tracks the cause for each owner, because one bundle may combine the changes of several events.</summary>
+    /// <summary>Tracks the cause for each owner, because one OpenFlow bundle may combine the changes of several events.</summary>
     private void ApplyFeature(CauseRule rule, IObservedEvent e, NodeState after, EventCause cause)
     {
         _byOwner[e.Source] = cause;
@@ -100,7 +100,7 @@ public sealed class FlowOrigins(IEnumerable<CauseRule> rules)
 }
 
 /// <summary>Defines which events cause a feature's flows.</summary>
-/// <param name="StreamKind">The kind of the feature's observed stream. Null if its events are in another journal, so its flows have no cause here.</param>
+/// <param name="StreamKind">The kind of the feature's event stream. Null if its events are in another journal, so its flows have no cause here.</param>
 /// <param name="OwnerKinds">The kinds of its flows' owners.</param>
 /// <param name="AffectedOwners">The owners that an event changes, given the state after it. Any other owner has the stream's last event as its cause.</param>
 public sealed record CauseRule(string? StreamKind, ImmutableArray<string> OwnerKinds, Func<IEvent, NodeState, IEnumerable<PersistenceId>> AffectedOwners);

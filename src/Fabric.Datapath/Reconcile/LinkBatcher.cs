@@ -1,6 +1,6 @@
 namespace Fabric.Datapath.Reconcile;
 
-/// <summary>Debounces link creation during a burst of ADDs, so that the links are created together.</summary>
+/// <summary>Debounces the creation of pods' links (veth pairs) during a burst of CNI ADDs, so that they are created together.</summary>
 /// <remarks>
 /// ovs-vswitchd reads all links and routes again whenever a link changes. While links appear one by one, it does nothing else. Lives on the event loop.
 /// </remarks>

@@ -5,7 +5,7 @@ using Fabric.Messages;
 
 namespace Fabric.History;
 
-/// <summary>Resolves a user-supplied name to attachments, including removed ones.</summary>
+/// <summary>Resolves a user-supplied name to attachments (pod interfaces), including removed ones.</summary>
 public sealed class AttachmentFinder(NodeHistory history)
 {
     private const string PodKind = "Pod";

@@ -11,7 +11,7 @@ namespace Fabric.History;
 /// <summary>Compares the bridge with a node's journalled flows and its desired groups and ports.</summary>
 public static class SwitchComparison
 {
-    /// <param name="texts">The texts of the state's flows.</param>
+    /// <param name="texts">The state's flows in ovs-ofctl syntax, by id.</param>
     public static IEnumerable<Difference> Compare(NodeState state, ImmutableDictionary<long, string> texts, LiveSwitch live) =>
         state.Bridge.Configured is { } bridge
             ? [.. CompareFlows(state, texts, live), .. CompareGroups(state, live), .. ComparePorts(state, bridge, live.Rows)]

@@ -4,9 +4,9 @@ using Fabric.Ovs.Tracing;
 
 namespace Fabric.History;
 
-/// <summary>A bridge's journalled flows, indexed by text id and arranged in tables for tracing.</summary>
+/// <summary>A bridge's journalled flows, arranged in tables for tracing. A flow's id is the hash of its text.</summary>
 /// <remarks>
-/// Immutable, with structural sharing. Two owners may briefly have flows with the same key. The switch then has the flow that was sent last, and the other is
+/// Immutable, with structural sharing. Two flows may briefly have the same table, priority and match. The switch then has the one sent last, and the other is
 /// restored when that flow is removed.
 /// </remarks>
 public sealed class RecordedFlows

@@ -4,9 +4,9 @@ using Fabric.Messages;
 
 namespace Fabric.HistoryServer;
 
-/// <summary>Records which nodes had a pod or an address on a day.</summary>
+/// <summary>Indexes the archive's segments (files of a node's history): which nodes had a given pod or address on each day.</summary>
 /// <remarks>
-/// Each entry is an empty object, so a search is a list by prefix, whatever the number of nodes, and replicas can add entries without coordination.
+/// Each entry is only a key in the object store, so a search lists a prefix, whatever the number of nodes, and replicas can add entries without coordination.
 /// </remarks>
 internal sealed class NodeIndex(IObjectStore store)
 {

@@ -9,7 +9,7 @@ using Microsoft.Extensions.Logging;
 namespace Fabric.HistoryServer;
 
 /// <summary>Forwards admin requests to an agent, which refuses those that would change something. Thread-safe.</summary>
-/// <remarks>Any agent can answer for any node. The proxy tries the agent on the server's own node first, then those that uploaded last.</remarks>
+/// <remarks>Any agent can answer for any node. The proxy tries the agent on the server's own node first, then those that last uploaded history.</remarks>
 internal sealed partial class AgentProxy(ServerOptions server, UserApiOptions options, ArchiveApi archive, ILogger<AgentProxy> log) : IDisposable
 {
     /// <summary>Stays below an agent's limit of 64 connections.</summary>

@@ -1,9 +1,9 @@
 namespace Fabric.Linux.Conntrack;
 
-/// <summary>A connection as an event or a listing of the kernel reports it.</summary>
+/// <summary>A connection as the kernel reports it in a conntrack event or dump.</summary>
 /// <param name="Id">Distinguishes a connection from an earlier one with the same addresses and ports.</param>
 /// <param name="IsEstablished">True for an established TCP or SCTP connection.</param>
-/// <param name="Sent">Zero without <c>nf_conntrack_acct</c>, and in the event of a new connection.</param>
+/// <param name="Sent">The counters of the original direction. Zero without <c>nf_conntrack_acct</c>, and in a NEW event.</param>
 public readonly record struct ConntrackReport(
     ConntrackEntry Entry, uint Id, uint Mark, bool IsEstablished, ConntrackCounters Sent, ConntrackCounters Replied)
 {

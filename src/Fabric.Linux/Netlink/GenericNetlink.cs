@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 
 namespace Fabric.Linux.Netlink;
 
-/// <summary>The families of generic netlink (linux/genetlink.h). Asking for one loads its module.</summary>
+/// <summary>Looks up generic netlink families (linux/genetlink.h). A lookup makes the kernel load the family's module.</summary>
 public static class GenericNetlink
 {
     internal const int Protocol = 16, HeaderLength = 4;

@@ -4,8 +4,8 @@ namespace Fabric.Messages.Cni;
 
 /// <summary>Finds top-level members of a JSON object without a JSON library, because initializing one costs the CNI binary a millisecond.</summary>
 /// <remarks>
-/// It checks only as much of the text as it needs to find the member: the agent decodes the same bytes in full, and answers error 6 if they are
-/// invalid. It never recurses, so deep nesting costs only time linear in the text.
+/// It checks only as much of the text as it needs to find the member: the agent decodes the same bytes in full, and returns CNI error 6 (decoding failure) if
+/// they are invalid. It never recurses, so deep nesting costs only time linear in the text.
 /// </remarks>
 public static class TopLevelJson
 {
@@ -19,7 +19,7 @@ public static class TopLevelJson
         return value.Length > 0 && value[0] == '"' ? Unescape(value[1..^1]) : null;
     }
 
-    /// <summary>The text of the same member if it is an object; otherwise empty.</summary>
+    /// <summary>The raw JSON of the top-level member with this key if it is an object; otherwise empty.</summary>
     public static ReadOnlySpan<byte> Object(ReadOnlySpan<byte> json, string key)
     {
         var value = Value(json, key);

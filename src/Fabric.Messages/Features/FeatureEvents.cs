@@ -5,7 +5,7 @@ namespace Fabric.Messages;
 /// <summary>Declares a feature's events for the catalogs, event queries, timelines and redaction.</summary>
 public abstract class FeatureEvents : IContribution
 {
-    /// <summary>The kind of its stream <c>KIND/NODE</c>; null if it has none.</summary>
+    /// <summary>KIND in the name of the feature's per-node event stream, <c>KIND/NODE</c>; null if it has none.</summary>
     public virtual string? StreamKind => null;
 
     /// <summary>The stage under which <c>fabric timeline</c> shows its <see cref="IPodEvent"/>s; null if an ADD does not wait for them.</summary>

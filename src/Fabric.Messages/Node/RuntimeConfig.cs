@@ -17,7 +17,7 @@ public sealed record RuntimeConfig(
     [JsonIgnore]
     public bool IsEmpty => HostPorts.IsEmpty && Bandwidth is null;
 
-    /// <summary>Appends this to a configuration's digest.</summary>
+    /// <summary>Appends this as JSON to the CNI configuration's digest, which tells whether a repeated ADD asks for the same settings.</summary>
     public string AppendTo(string digest) => IsEmpty ? digest : digest + Marker + JsonSerializer.Serialize(this, NodeEventJson.Default.RuntimeConfig);
 
     /// <summary>Parses the result of <see cref="AppendTo"/>. An older release drops unknown properties from snapshots, but preserves the digest.</summary>

@@ -4,7 +4,7 @@ namespace Fabric.Messages;
 
 /// <summary>A virtual network's addresses of one family.</summary>
 /// <param name="Gateway">A virtual address that no pod or host owns. Fabric answers ARP and neighbor discovery for it.</param>
-/// <param name="Excluded">Never given to a pod; single addresses are blocks of full length.</param>
+/// <param name="Excluded">The ranges that no pod gets an address from. A single address is a /32 or /128.</param>
 /// <param name="BlockPrefixLength">The prefix length of the blocks that nodes take from the subnet.</param>
 public sealed record NetworkSubnet(Cidr Cidr, IpAddress Gateway, ImmutableArray<Cidr> Excluded, int BlockPrefixLength)
 {

@@ -14,7 +14,7 @@ internal static class ClusterChangeGuard
 {
     private static readonly TimeSpan ApiTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>Rejects a changed cluster name. Pools are named after the cluster, so new ones would assign the running pods' addresses again.</summary>
+    /// <summary>Rejects a changed cluster name. Address pools are named after the cluster, so new ones would reassign running pods' addresses.</summary>
     /// <exception cref="AgentException">Pods are attached under another cluster name.</exception>
     public static void ThrowIfRenamed(NodeParameters node, NodeState state)
     {

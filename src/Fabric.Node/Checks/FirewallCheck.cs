@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.Node.Checks;
 
-/// <summary>Finds host firewalls that don't let pods' packets through the gateway.</summary>
+/// <summary>Finds host firewalls that don't let pods' packets through the gateway device, which connects the bridge to the host.</summary>
 /// <remarks>It reads rules and does not evaluate them, so it only warns. It can't see rules of iptables-legacy.</remarks>
 internal static class FirewallCheck
 {

@@ -104,7 +104,7 @@ public sealed class Uninstallation(
     {
         if (!Directory.Exists(stateDir))
             return;
-        // Without the marker file, no agent has used the directory. It can contain only the runtime links and this uninstaller's lock.
+        // Without the marker file, no agent has used the directory. Only the entry "runtime" and this uninstaller's lock are Fabric's then.
         var hasMarker = File.Exists(Path.Combine(stateDir, MarkerFile));
         foreach (var entry in new DirectoryInfo(stateDir).EnumerateFileSystemInfos().Where(e => hasMarker || e.Name is "runtime" or "lock"))
         {

@@ -45,7 +45,7 @@ internal sealed partial class OfprotoTraceReader(Packet packet, FlowTables flows
             _outputs.Count > 0 ? new TraceVerdict.Sent([.. outputs]) : new TraceVerdict.Dropped(reason, end.Table, FlowOf(end)));
     }
 
-    /// <summary>The known flow; if it is not known, the printed one with the actions that were carried out.</summary>
+    /// <summary>The step's flow from the given tables; if they lack it, the printed match with the actions that were carried out.</summary>
     private Flow? FlowOf(Step step) =>
         step.Flow is null ? null : flows.Find(step.Flow.Key) ?? step.Flow with { Actions = [.. step.Actions] };
 
@@ -139,7 +139,7 @@ internal sealed partial class OfprotoTraceReader(Packet packet, FlowTables flows
                 _outputs.Add((OfPort.FromUInt16((ushort)_packet[output.Source]), _packet, step));
                 break;
             case CtAction ct:
-                // ofproto/trace prints the writes and the translation once more, each on a line of its own.
+                // ofproto/trace prints ct's nested actions (NAT and exec) once more, each on a line of its own.
                 foreach (var inner in ct.Actions) _repeatedLines.Enqueue(inner.ToString());
                 if (ct.Table is not null) _recirculated.Enqueue(_packet);
                 _packet = ConnectionTracker.ClearState(_packet);

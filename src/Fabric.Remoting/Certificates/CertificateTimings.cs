@@ -6,7 +6,7 @@ public sealed record CertificateTimings
     /// <summary>The lifetime of an agent's certificate. It is renewed halfway through.</summary>
     public TimeSpan Lifetime { get; init; } = TimeSpan.FromHours(24);
 
-    /// <summary>How often an agent reads the authority's record.</summary>
+    /// <summary>How often an agent reloads the CA and checks whether its certificate is due for renewal.</summary>
     public TimeSpan RefreshInterval { get; init; } = TimeSpan.FromMinutes(10);
 
     /// <summary>The maximum tolerated clock skew between nodes.</summary>

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace Fabric.Remoting;
 
-/// <summary>Decides whether an agent joins, founds or leaves a cluster, so that all agents converge on the one with the highest epoch.</summary>
+/// <summary>Decides whether an agent joins, founds or leaves an Akka cluster, so that all agents converge on the one with the highest epoch.</summary>
 /// <remarks>The epoch is incremented each time a cluster is founded. A slot is the numbered lease that a member holds in the cluster store.</remarks>
 internal static class ClusterFormation
 {

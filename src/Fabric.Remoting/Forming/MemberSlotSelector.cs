@@ -30,7 +30,7 @@ internal sealed record MemberSlotSelector(int Slots, int MaxControlSlots)
         && FindFree(snapshot, 0, ControlSlots, node) is not null;
 
     /// <summary>
-    /// Whether a member may hold a long lease. Every member watches all slots, so renewal traffic grows quadratically. While the cluster has a
+    /// Whether a member may use a long, rarely renewed lease. Every member watches all slots, so renewal traffic grows quadratically. While the cluster has a
     /// live control member, only control members need short leases to show that it is alive.
     /// </summary>
     /// <param name="epoch">The epoch of the cluster in which the member is up; 0 if there is none.</param>

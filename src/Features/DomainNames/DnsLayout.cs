@@ -4,7 +4,7 @@ using Fabric.Ovs.OpenFlow;
 
 namespace Fabric.DomainNames;
 
-/// <summary>The tables, register bits and meters that domain names use in the pipeline (docs/ovs-pipeline.md).</summary>
+/// <summary>The tables, register bits and meters that DNS-based policy rules use in the OpenFlow pipeline (docs/ovs-pipeline.md).</summary>
 public sealed class DnsLayout : IFeatureTables
 {
     /// <summary>Holds the lease, which shows that the agent is alive: for each trusted resolver, a flow that expires unless it is renewed.</summary>
@@ -25,12 +25,12 @@ public sealed class DnsLayout : IFeatureTables
     public static Subfield IsHeld { get; } = OxmField.Registers[0][18, 18];
 
     /// <summary>
-    /// reg0[19]: the agent has sent the pod's packet again, because a cached drop had outlasted the flow of its address. Registers are part of the state
-    /// that the datapath recirculates, so this packet misses that cached drop.
+    /// reg0[19]: the agent has re-injected a pod's packet that a stale datapath flow dropped although its target is allowed. Registers are part of
+    /// the recirculation state, so this bit keeps the packet from matching that stale flow.
     /// </summary>
     public static Subfield IsResent { get; } = OxmField.Registers[0][19, 19];
 
-    /// <summary>The cookie of the lease and of the addresses' flows.</summary>
+    /// <summary>The cookie of the lease flows and of the flows for resolved addresses. Neither are journalled.</summary>
     public static ulong Cookie { get; } = new Cookie(FlowKind.Unplanned, (ulong)CookieCause.Of(new PersistenceId(DnsEvents.Kind, "all")).Id).Value;
 
     public IEnumerable<FeatureTable> Tables => [new(LeaseTable, "DnsLease"), new(AnswerTable, "DnsAnswer")];

@@ -22,7 +22,7 @@ internal static class JournalFile
     private const string TextTable =
         "CREATE TABLE text(id INTEGER PRIMARY KEY, last_ordering INTEGER NOT NULL, crc32c INTEGER NOT NULL, text TEXT NOT NULL)";
 
-    // Only the first events of a request refer to an object, so this partial index barely slows appends.
+    // Only the first events of a request refer to a Kubernetes object, so this partial index barely slows appends.
     private const string ObjectIndex = "CREATE INDEX IF NOT EXISTS event_object ON event(object) WHERE object IS NOT NULL";
 
     /// <summary>The writer's connection, with all checks done and the tables made if the file is new.</summary>

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace Fabric.Actors;
 
-/// <summary>The one connection that writes: appends in groups, snapshots and deletions.</summary>
+/// <summary>The journal's only writer: group commits, snapshots and deletions. The table <c>head</c> has each stream's last sequence number.</summary>
 /// <remarks>
 /// Not thread-safe: <see cref="JournalWriteQueue"/> holds a lock around every call. The appends of a group are independent: if one fails, the group is rolled
 /// back and each is retried in its own transaction. A failed COMMIT leaves all outcomes unknown, because the WAL may or may not contain its last frame.
@@ -49,7 +49,7 @@ internal sealed partial class JournalWriter : IDisposable
         _level = JournalFile.LevelOf(connection);
     }
 
-    /// <summary>The newest committed event's ordering; any thread may read it.</summary>
+    /// <summary>The journal position of the newest committed event; any thread may read it.</summary>
     public long LastOrdering => Volatile.Read(ref _lastOrdering);
 
     /// <summary>The highest format level that the file may contain. Thread-safe.</summary>
@@ -171,7 +171,7 @@ internal sealed partial class JournalWriter : IDisposable
             throw pending.Reject(AppendRules.TextCollision(pending.Append.Stream, text.Id));
     }
 
-    // Advance LastOrdering before checking for followers. One that subscribes in between then finds the batch by reading up to LastOrdering.
+    // Advance LastOrdering before checking for the feed's subscribers. One that subscribes in between then finds the batch by reading up to LastOrdering.
     private void Publish(List<PendingAppend> group)
     {
         var first = _lastOrdering + 1;
@@ -209,7 +209,7 @@ internal sealed partial class JournalWriter : IDisposable
         }
     }
 
-    // After a failure, reads what the file holds. If the failed commit is there after all, followers get its events now.
+    // After a failure, reads what the file holds. If the failed commit is there after all, the feed's subscribers get its events now.
     private void ResolveInDoubtCommit()
     {
         if (!_inDoubt)

@@ -115,7 +115,7 @@ public sealed partial class SqliteNodeJournal
         }
     }
 
-    /// <summary>The position of the newest event whose append included a text; null if no text has the id.</summary>
+    /// <summary>The position of the newest event whose append included this interned string; null if the id is unknown.</summary>
     public ValueTask<long?> ReadTextOrderingAsync(long id, CancellationToken cancellationToken) =>
         ReadInline(r => r.LastOrderingOf(id), cancellationToken);
 
@@ -161,7 +161,7 @@ public sealed partial class SqliteNodeJournal
         }
     }
 
-    /// <summary>For each text, the position of the newest event whose append included it. Unknown ids are omitted.</summary>
+    /// <summary>For each interned string, the position of the newest event whose append included it. Unknown ids are omitted.</summary>
     public ValueTask<ImmutableDictionary<long, long>> ReadTextOrderingsAsync(
         IReadOnlyCollection<long> ids, CancellationToken cancellationToken) => ReadInline(r =>
         {
@@ -170,7 +170,7 @@ public sealed partial class SqliteNodeJournal
             return found.ToImmutable();
         }, cancellationToken);
 
-    /// <summary>The number of a stream's oldest snapshot that is not before <paramref name="fromSequenceNr"/>; null if there is none.</summary>
+    /// <summary>The sequence number of a stream's first snapshot at or after <paramref name="fromSequenceNr"/>; null if there is none.</summary>
     public ValueTask<long?> FindSnapshotAsync(PersistenceId stream, long fromSequenceNr, CancellationToken cancellationToken) =>
         ReadInline(r => r.FindFirstSnapshot(stream, fromSequenceNr), cancellationToken);
 

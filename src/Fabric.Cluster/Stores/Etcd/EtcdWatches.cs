@@ -3,9 +3,9 @@ using Google.Protobuf;
 
 namespace Fabric.Cluster;
 
-/// <summary>All watches of a store: one request for the commits of all streams, one for each watch of leases.</summary>
+/// <summary>Multiplexes a store's watches onto etcd Watch requests (feeds): one for all event streams, and one for each lease watch.</summary>
 /// <remarks>
-/// A node watches the <c>singleton</c> lease or, while it is the leader, the nodes' leases. So it needs two requests, whatever the number
+/// A node watches the leader's lease (<c>singleton</c>) or, while it is the leader, the nodes' leases. So it needs two requests, whatever the number
 /// of streams and nodes. Used on the store's event loop.
 /// </remarks>
 internal sealed class EtcdWatches(EtcdClient client, TimeProvider time, EtcdKeys keys)

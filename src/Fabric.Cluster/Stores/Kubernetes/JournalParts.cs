@@ -7,7 +7,7 @@ using Fabric.Kubernetes;
 namespace Fabric.Cluster;
 
 /// <summary>
-/// Commits that left a journal's tail. A segment is never changed. It is written before a journal refers to it, and deleted after none does any more.
+/// Older commits that were moved out of a stream's Journal object. A segment is immutable, and exists for at least as long as a Journal refers to it.
 /// </summary>
 internal sealed record JournalSegmentObject(ObjectMeta Metadata, JournalSegmentSpec Spec) : IApiObject
 {

@@ -3,7 +3,7 @@ using Fabric.Messages;
 
 namespace Fabric.Cluster;
 
-/// <summary>The streams' events, heads and snapshots. The caller locks the connection, and writes within a transaction.</summary>
+/// <summary>The streams' events, heads (last sequence numbers) and snapshots. The caller locks the connection, and writes in a transaction.</summary>
 internal sealed class SqliteStreamTables(SqliteConnection connection, JournalRows rows)
 {
     public const int EventsPerRead = 500;

@@ -9,7 +9,7 @@ public sealed record CtAction : FlowAction
     private const byte NoTable = 255;
 
     /// <summary>See <see cref="FlowAction.Ct"/> for the parameters.</summary>
-    /// <exception cref="ArgumentException">Force, a write or a new NAT is used without commit, or the zone field is not 16 bits wide.</exception>
+    /// <exception cref="ArgumentException">Force, an exec action or a new NAT is used without commit, or the zone field is not 16 bits wide.</exception>
     public CtAction(
         bool commit, bool force, ushort zone, Subfield? zoneField, byte? table, ActionList actions, ushort alg = 0)
     {
@@ -42,7 +42,7 @@ public sealed record CtAction : FlowAction
     /// <summary>The table in which a tracked copy of the packet continues, or null for none.</summary>
     public byte? Table { get; }
 
-    /// <summary>Translation (first) and writes to ct_mark and ct_label.</summary>
+    /// <summary>The nested actions: NAT, if any, followed by the writes to ct_mark and ct_label.</summary>
     public ActionList Actions { get; }
 
     /// <summary>Port of the application layer gateway: 21 is ftp, 69 is tftp, 0 is none.</summary>

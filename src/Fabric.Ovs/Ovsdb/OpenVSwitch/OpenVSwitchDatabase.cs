@@ -6,7 +6,7 @@ namespace Fabric.Ovs.Ovsdb.OpenVSwitch;
 /// The configuration database of one Open vSwitch: a client, and a live copy of the rows the agent needs.
 /// </summary>
 /// <remarks>
-/// All members may be used from any thread and block none. Waits survive a lost connection; end them with their token. Deleting a Port also deletes
+/// All members may be used from any thread and block none. The Wait methods continue across reconnects until cancelled. Deleting a Port also deletes
 /// its Interface, because nothing else refers to it.
 /// </remarks>
 public sealed class OpenVSwitchDatabase : IAsyncDisposable

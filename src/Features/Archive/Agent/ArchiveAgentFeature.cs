@@ -9,7 +9,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Fabric.Archive.Agent;
 
-/// <summary>Copies the node's history to the history server, and lets commands read it there. Forwarding never depends on it.</summary>
+/// <summary>Copies the node's history to the history server, and lets CLI commands read it there. Forwarding never depends on it.</summary>
 public sealed class ArchiveAgentFeature : AgentFeature
 {
     public override IEnumerable<OptionSpec> Options => ArchiveOptions.Specs;
@@ -20,7 +20,7 @@ public sealed class ArchiveAgentFeature : AgentFeature
 
     public override void AddHostServices(IServiceCollection services, NodeOptions options)
     {
-        // Commands infer from the missing routes that no history server is configured.
+        // The CLI infers from the missing admin API routes that no history server is configured.
         if (options.Get<ArchiveOptions>() is not { IsEnabled: true } archive)
             return;
         if (archive.Service is { } service)

@@ -10,7 +10,7 @@ using Fabric.VirtualIps.Agent;
 
 namespace Fabric.Bgp.Agent;
 
-/// <summary>Decides a node's sessions and routes. Pure; an instance makes one plan.</summary>
+/// <summary>Computes a node's BGP sessions and advertised routes, without I/O. Use a new instance for each plan.</summary>
 internal sealed class BgpPlanner(BgpInputs inputs, NodeOptions options)
 {
     /// <summary>The node lifecycle controller sets it on a cordoned node.</summary>
@@ -159,7 +159,7 @@ internal sealed class BgpPlanner(BgpInputs inputs, NodeOptions options)
 /// <param name="Advertisements">The advertisements that select the prefix.</param>
 internal sealed record BgpCandidate(Cidr Prefix, BgpRouteKind Kind, string Object, BgpAdvertisement[] Advertisements)
 {
-    /// <summary>Whether the peers of kube-router's annotations get it without a BGPAdvertisement.</summary>
+    /// <summary>Whether the peers that kube-router's Node annotations define get the prefix even without a BGPAdvertisement.</summary>
     public bool IsForKubeRouter { get; init; }
 
     /// <summary>Whether routers should use it only if no other node advertises it.</summary>

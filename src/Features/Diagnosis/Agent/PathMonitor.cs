@@ -7,7 +7,7 @@ using Fabric.Messages;
 
 namespace Fabric.Diagnosis.Agent;
 
-/// <summary>Probes the paths to other nodes, and records faults. The rate does not depend on the cluster's size. Lives on the event loop.</summary>
+/// <summary>Probes the paths to other nodes, and records faults. The probe rate is independent of the cluster's size. Lives on the event loop.</summary>
 /// <remarks>
 /// Each round probes a few paths with failed connections or a fault, and two that carry traffic. Idle paths are probed less often, round-robin.
 /// </remarks>

@@ -6,7 +6,7 @@ using Fabric.Messages;
 
 namespace Fabric.Diagnosis;
 
-/// <summary>The evidence that one <c>fabric why</c> reads: from the named files, or else from the agents, or else from this node's files.</summary>
+/// <summary>Opens the data source for one <c>fabric why</c>: the journal files that the user named, else the agents, else this node's files.</summary>
 internal sealed class WhySession(string adminSocket) : IDisposable
 {
     private readonly AgentClient _agent = new(adminSocket);

@@ -24,7 +24,7 @@ internal sealed record KnownNode(NodeName Name, ImmutableArray<IpAddress> Addres
             .Prepend(new KnownNode(node, LocalNodeAddresses.Of(state.Bridge.Configured), state.Bridge.Configured?.PodCidrs ?? state.PodCidrs));
     }
 
-    /// <summary>Whether the node itself has the address. The first two of a pod CIDR are its gateway's.</summary>
+    /// <summary>Whether the node itself has the address. Addresses 1 and 2 of each pod CIDR belong to the node's gateway device.</summary>
     public bool HasAddress(IpAddress address) =>
         Addresses.Contains(address) || PodCidrs.Any(cidr => cidr.Size > 2 && (cidr.At(1) == address || cidr.At(2) == address));
 
@@ -40,7 +40,7 @@ internal sealed record KnownNode(NodeName Name, ImmutableArray<IpAddress> Addres
 /// <param name="now">The time of the newest evidence.</param>
 internal abstract class EvidenceSource(ImmutableArray<KnownNode> nodes, EvidenceQuery range, DateTimeOffset now, CancellationToken cancellationToken)
 {
-    /// <summary>Up to this number of nodes, all are asked for a name, which also finds the pods that a scale-down has removed.</summary>
+    /// <summary>Up to this number of nodes, a pod name is looked up on all, which also finds the pods that a scale-down has removed.</summary>
     private const int MaxNodesSearched = 32;
 
     private readonly ConcurrentDictionary<(NodeName Node, string Request), Task> _responses = [];
@@ -63,10 +63,10 @@ internal abstract class EvidenceSource(ImmutableArray<KnownNode> nodes, Evidence
     /// <summary>The scope of a user who may see only one namespace (a team); null if the result may show the whole cluster.</summary>
     public TeamScope? Team => _team?.Scope;
 
-    /// <summary>Null unless the query is limited to a team's namespace.</summary>
+    /// <summary>The pods and Services that the team's namespace had connections with; null if the query is not limited to a team.</summary>
     public TeamContacts? Contacts => _team?.Contacts;
 
-    /// <summary>Whether there are too many nodes to ask all for a name.</summary>
+    /// <summary>Whether there are too many nodes to look up a pod name on all of them.</summary>
     public bool IsLargeCluster => IsLive && nodes.Length > MaxNodesSearched;
 
     public CancellationToken Cancellation => cancellationToken;

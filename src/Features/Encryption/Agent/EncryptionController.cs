@@ -54,7 +54,7 @@ internal sealed class EncryptionController(NodeParameters node, NodeProjection p
 
     private bool IsUnused => !node.Options.Encryption.IsOn && !Applied.IsInUse && Fault is null && AcceptedKeys is not null;
 
-    /// <summary>Restores the peers and strict mode before the bridge gets any flow.</summary>
+    /// <summary>Restores the WireGuard peers and strict mode (which drops plaintext) before the bridge gets any flow.</summary>
     /// <exception cref="AgentException">Strict mode can't be set up.</exception>
     public async Task LoadAsync(CancellationToken cancellationToken)
     {

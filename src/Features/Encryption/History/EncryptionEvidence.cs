@@ -6,7 +6,7 @@ using Fabric.Messages;
 
 namespace Fabric.Encryption;
 
-/// <summary>What one node's journal proves about its traffic with each peer during a period.</summary>
+/// <summary>What one node's journal proves about the encryption of its traffic with each peer during a period.</summary>
 public sealed class EncryptionEvidence
 {
     private readonly Dictionary<NodeName, List<(DateTimeOffset From, NodeProtection? Protection)>> _byPeer = [];

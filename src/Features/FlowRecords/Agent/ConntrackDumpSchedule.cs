@@ -6,12 +6,12 @@ internal static class ConntrackDumpSchedule
     /// <summary>The maximum share of time spent on dumps, without and with a waiting query.</summary>
     private const double MaxShare = 0.02, MaxShareOfQueries = 0.1;
 
-    /// <summary>The share with conntrack events. It is lower because events count every connection, and report the totals of closed ones.</summary>
+    /// <summary>The share of time if conntrack events are available. It is lower, as they count every connection and give closed ones' totals.</summary>
     private const double ShareWithEvents = 0.005;
 
     private static readonly TimeSpan s_withEvents = TimeSpan.FromSeconds(10), s_withoutEvents = TimeSpan.FromSeconds(2);
 
-    /// <summary>Records are summed by the minute, so a long connection should be seen in each.</summary>
+    /// <summary>Flow records are aggregated per minute, so a long-lived connection should be dumped every minute.</summary>
     private static readonly TimeSpan s_resolution = TimeSpan.FromMinutes(1);
 
     /// <summary>The time from the start of one dump to the next.</summary>

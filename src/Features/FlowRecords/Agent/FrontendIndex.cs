@@ -4,7 +4,7 @@ using Fabric.Services;
 
 namespace Fabric.FlowRecords.Agent;
 
-/// <summary>Finds the Service that the bridge serves at an address and port. One thread at a time.</summary>
+/// <summary>Finds the Service that the bridge serves at an address and port. Not thread-safe.</summary>
 internal sealed class FrontendIndex
 {
     // A node port has the unspecified address.

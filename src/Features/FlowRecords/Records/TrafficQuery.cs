@@ -43,6 +43,6 @@ public sealed record TrafficQuery(DateTimeOffset Since, DateTimeOffset? Until, T
     /// <summary>The path and query string of the admin route.</summary>
     public string ToPath() => string.Create(CultureInfo.InvariantCulture, $"{TrafficResult.Path}?since={Rfc3339TimeConverter.Text(Since)}&limit={Limit}")
         + (Until is { } until ? $"&until={Rfc3339TimeConverter.Text(until)}" : "") + (IncludeDenials ? "&denials=true" : "")
-        // Only merged records tell whether a flow has failed.
+        // The failure filter is not sent: a flow's failure is known only after the nodes' records are merged.
         + string.Concat((Filter with { OnlyFailed = false }).ToParameters().Select(p => $"&{p.Name}={Uri.EscapeDataString(p.Value)}"));
 }

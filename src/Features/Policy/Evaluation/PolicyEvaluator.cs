@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.Policy;
 
-/// <summary>Reaches the same verdict as the flows, but from the rules themselves, so it can report which rule decided and which nearly matched.</summary>
+/// <summary>Evaluates network policies with the same result as the bridge's flows, and reports which rule decided and which nearly matched.</summary>
 /// <remarks>Evaluates connections between a pod and any peer except the pod's own node, which policies never block. Not thread-safe.</remarks>
 public sealed class PolicyEvaluator(PolicyState state)
 {

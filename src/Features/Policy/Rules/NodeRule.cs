@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.Policy;
 
-/// <summary>A rule that a node can apply. It is in use while it applies to a pod, and only rules in use are journalled.</summary>
+/// <summary>A network policy rule that a node can apply. It is in use while it applies to a pod, and only rules in use are journalled.</summary>
 /// <param name="content">The rule as it will be journalled, with its id still 0.</param>
 /// <param name="index">Its index among its object's rules of this direction.</param>
 /// <param name="portNames">For an ingress rule: the named ports of the selected pod that it matches.</param>
@@ -26,7 +26,7 @@ internal sealed class NodeRule(
 
     public int RefCount { get; set; }
 
-    /// <summary>0: none yet.</summary>
+    /// <summary>The rule's id in the journal and the flows; 0 until one is assigned.</summary>
     public uint Id { get; set; }
 
     /// <summary>The rule in the journal's state that is known to be equal; null if it must be compared again.</summary>

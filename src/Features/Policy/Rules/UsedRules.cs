@@ -5,7 +5,7 @@ using System.Text;
 
 namespace Fabric.Policy;
 
-/// <summary>The rules that apply to at least one pod, with their ids.</summary>
+/// <summary>The network policy rules that apply to at least one pod, with their ids.</summary>
 /// <remarks>
 /// A rule keeps its id from the journal's state, even after a restart or a change of its content. New ids count up, so a recently freed id is reused last.
 /// </remarks>

@@ -13,7 +13,7 @@ namespace Fabric.Routing.Agent;
 
 /// <summary>Switches the node to the configured routing mode, and journals the paths that the probes find.</summary>
 /// <remarks>
-/// A node accepts direct packets before it replies to probes, and until all peers have had time to stop sending them. So a change of the mode loses no
+/// A node accepts unencapsulated packets from before its first probe reply until all peers have had time to stop sending them. So a mode change loses no
 /// packet. Each step is journalled, and a restarted agent continues with the next one. Lives on the event loop.
 /// </remarks>
 /// <param name="areAllAgentsUp">Whether all agents are running. A node whose agent is down can't switch its paths back to the tunnel.</param>

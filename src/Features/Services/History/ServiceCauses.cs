@@ -8,7 +8,7 @@ internal static class ServiceCauses
 {
     private const int MaxNamed = 5;
 
-    /// <summary>The chain has only the event, because its cause is in the Kubernetes API.</summary>
+    /// <summary>The cause chain of a changed trace verdict. It has only this event, whose own cause lies in the Kubernetes API.</summary>
     public static CauseChain Of(VerdictFlip flip, ServicesChanged e)
     {
         var (before, after) = (flip.Before.Service?.Endpoints ?? [], flip.After.Service?.Endpoints ?? []);

@@ -4,10 +4,10 @@ using Fabric.Messages;
 
 namespace Fabric.Services;
 
-/// <summary>Resolves a trace to a node port to the Service that owns the port, if the node's flows serve it.</summary>
+/// <summary>Finds the Service behind the node port that a traced packet is sent to, if the node's flows serve it.</summary>
 internal static class TracedNodePort
 {
-    /// <returns>The node with the traced address and port as a frontend of the Service; the same node if no Service matches.</returns>
+    /// <returns>A copy of the node in which the Service listens on the traced address and port; the same node if no Service matches.</returns>
     public static PastNode WithNodePortFrontend(PastNode node, PacketQuery query) =>
         node.State.Services.Scope == ServiceScope.All && query is { Port: { } port, Target.Address: { } address }
         && LocalNodeAddresses.Of(node.State.Bridge.Configured).Contains(address)

@@ -4,7 +4,7 @@ using static Fabric.VirtualIps.ClusterAddresses;
 
 namespace Fabric.VirtualIps;
 
-/// <summary>Finds addresses without a search through all of them, because thousands of Services may ask at once.</summary>
+/// <summary>Indexes allocated and quarantined (recently released) virtual IPs, because thousands of Services may request one at once.</summary>
 /// <param name="Taken">All allocated and quarantined addresses.</param>
 /// <param name="ByOwner">The address of each owner uid and family: false is IPv4, true IPv6.</param>
 /// <param name="BySharingKey">The allocated addresses, by sharing key.</param>

@@ -13,12 +13,13 @@ internal sealed class FrrState
     /// <summary>The commands directly under <c>router bgp</c>.</summary>
     public HashSet<string> Settings { get; } = [];
 
-    /// <summary>The number of commands of each filter. An agent that was killed may have left one incomplete.</summary>
+    /// <summary>The line count of each route map and prefix list. An agent that was killed may have left one incomplete.</summary>
     public Dictionary<string, int> Filters { get; } = new(StringComparer.Ordinal);
 
     /// <summary>Each neighbor's description command; null if it has none yet.</summary>
     public Dictionary<string, string?> Neighbors { get; } = new(StringComparer.Ordinal);
 
+    /// <summary>The commands in each <c>address-family</c> section: false is IPv4, true IPv6.</summary>
     public Dictionary<bool, HashSet<string>> Families { get; } = new() { [false] = [], [true] = [] };
 
     /// <param name="text">The output of <c>show running-config</c>, or the file that bgpd starts with.</param>

@@ -9,12 +9,12 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.Compatibility.Agent;
 
-/// <summary>Tunnels to the nodes that still run k-vswitch.</summary>
+/// <summary>Maintains tunnels to the nodes that still run the k-vswitch CNI plugin during a migration.</summary>
 public sealed class VSwitchPeers(
     IKubernetesApi api, NodeOptions options, NodeProjection projection, IEntityHost host, TimeProvider time, ILogger<VSwitchPeers> log)
     : IAgentPart
 {
-    /// <summary>The key that k-vswitch's tunnels carry.</summary>
+    /// <summary>The tunnel key (VNI or GRE key) that k-vswitch uses.</summary>
     private const uint Key = 0;
 
     private const string Uid = "k-vswitch";

@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.Compatibility.Agent;
 
-/// <summary>VLAN interfaces that the agent creates on an interface with the node's own address, so that the address need not move.</summary>
+/// <summary>VLAN interfaces that the agent creates on an interface with the node's own address, so that the address need not move to a bridge.</summary>
 /// <remarks>The kernel delivers tagged frames to the VLAN interface, and handles all other frames as before.</remarks>
 public static class VlanInterfaces
 {
@@ -20,7 +20,7 @@ public static class VlanInterfaces
             if (netlink.FindLink(parent.Value) is not { } link)
                 return $"there is no interface {parent}";
             netlink.CreateVlan(name.Value, link.Index, vlan, Group);
-            // The node is not a host on that LAN.
+            // The node is not a host on that VLAN, so it needs no link-local address there.
             netlink.ChangeLink(netlink.FindLink(name.Value)!.Index, new LinkChange { WithoutLinkLocal = true });
             return null;
         }

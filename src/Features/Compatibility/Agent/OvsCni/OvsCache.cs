@@ -115,6 +115,6 @@ public sealed class OvsCache(string folder, ILogger<OvsCache> log)
 }
 
 /// <summary>ovs-cni's cached data about an attachment.</summary>
-/// <param name="Database">As <see cref="OvsNetwork.Database"/>.</param>
+/// <param name="Database">The bridge's OVSDB endpoint, as in <see cref="OvsNetwork.Database"/>.</param>
 /// <param name="Function">The virtual function that ovs-cni itself has attached; null if there is none.</param>
 public sealed record OvsCacheEntry(string Database, VirtualFunction? Function);

@@ -3,9 +3,9 @@ using Fabric.Messages;
 
 namespace Fabric.Compatibility.Agent;
 
-/// <summary>A configuration of type <c>ovs</c>: a port on a user-managed bridge (docs/reference/compatibility.md).</summary>
+/// <summary>A CNI configuration of ovs-cni's type <c>ovs</c>: a port on a user-managed bridge (docs/reference/compatibility.md).</summary>
 /// <param name="Bridge">Empty for the bridge that has the uplink of <paramref name="DeviceId"/>.</param>
-/// <param name="Database">The endpoint of <c>socket_file</c>; empty: the agent's own Open vSwitch.</param>
+/// <param name="Database">The OVSDB endpoint from <c>socket_file</c>; empty: the agent's own Open vSwitch.</param>
 /// <param name="VlanMode">As in ovs-vswitchd.conf.db(5), table Port.</param>
 /// <param name="Trunks">In order, without duplicates; empty: all VLANs.</param>
 /// <param name="DeviceId">The PCI address of the virtual function that becomes the pod's interface; empty to create a veth pair.</param>

@@ -11,8 +11,8 @@ namespace Fabric.Compatibility.Agent;
 
 /// <summary>Reconciles the pods' ports on user-managed bridges with their attachments.</summary>
 /// <remarks>
-/// Lives on the event loop. It acts when OVSDB reports a change, so it also restores ports lost in an Open vSwitch restart. A port event records the
-/// findings. <see cref="LinkReconciler"/> does the same for links. A port whose device is gone is not recreated: its pod is gone, and another component has
+/// Lives on the event loop. It acts when OVSDB reports a change, so it also restores ports lost in an Open vSwitch restart. Each repair is
+/// journalled. <see cref="LinkReconciler"/> does the same for links. A port whose device is gone is not recreated: its pod is gone, and another component has
 /// cleaned up after it.
 /// </remarks>
 public sealed class UserBridgeReconciler : IAgentPart
@@ -106,7 +106,7 @@ public sealed class UserBridgeReconciler : IAgentPart
     {
         try
         {
-            // Remove ports left by a crash or another version. A port that is being attached or detached is handled by its driver call.
+            // Remove ports left by a crash or another version. A port that is being attached or detached is left to that operation.
             await _bridges.PrunePortsAsync(database, _projection.State.Ports.ContainsKey, cancellationToken);
             var missing = await _bridges.FindMissingDevicesAsync([.. ReadyPorts(database).Select(p => p.Request!.HostInterface)], cancellationToken);
             await DetachMissingAsync(database, missing, cancellationToken);

@@ -1,7 +1,7 @@
 namespace Fabric.DomainNames.Agent;
 
 /// <summary>The CNAME, SRV, SVCB and HTTPS records that one pod may have cached. With such a record, the pod queries only its target.</summary>
-/// <param name="isAllowed">Whether a rule matches the name. Such records are evicted last.</param>
+/// <param name="isAllowed">Whether a policy rule matches the name. Such records are evicted last.</param>
 internal sealed class AliasCache(int maxTargets, Func<string, bool> isAllowed)
 {
     /// <summary>Limits the names that point to one target, and the answers that are derived from one answer.</summary>
@@ -30,7 +30,7 @@ internal sealed class AliasCache(int maxTargets, Func<string, bool> isAllowed)
         return true;
     }
 
-    /// <summary>Adds the chain of an answer from the journal, which has only one expiry for all its records.</summary>
+    /// <summary>Adds the CNAME chain of an answer from the journal, which has only one expiry for all its records.</summary>
     public void Restore(DnsAnswer answer, DateTimeOffset now)
     {
         var expires = answer.AliasesExpire ?? answer.Expires;

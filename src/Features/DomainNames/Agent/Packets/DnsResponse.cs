@@ -9,7 +9,7 @@ namespace Fabric.DomainNames.Agent;
 
 /// <summary>The addresses with which a DNS message answers its question. Records that are unrelated to the question are ignored.</summary>
 /// <param name="Name">The question. If the resolver has removed a search domain from it by a CNAME, as CoreDNS's autopath does, the shorter name.</param>
-/// <param name="Aliases">The other names of the chain.</param>
+/// <param name="Aliases">The other names in the CNAME chain.</param>
 internal sealed record DnsResponse(string Name, ImmutableArray<string> Aliases, ImmutableArray<(IpAddress Address, int TtlSeconds)> Addresses)
 {
     /// <summary>Resolvers give up after 8 to 17 CNAMEs.</summary>
@@ -25,7 +25,7 @@ internal sealed record DnsResponse(string Name, ImmutableArray<string> Aliases, 
     /// <summary>The CNAME records of the chain, and the SRV, SVCB and HTTPS records at its end.</summary>
     public ImmutableArray<DnsAlias> Links { get; init; } = [];
 
-    /// <summary>The addresses that the additional section has for the targets of the records at the end.</summary>
+    /// <summary>The addresses that the additional section has for the targets of those SRV, SVCB and HTTPS records.</summary>
     public ImmutableArray<DnsResponse> Targets { get; init; } = [];
 
     /// <summary>As <see cref="FailedLookup.Error"/>; null if the response has none.</summary>

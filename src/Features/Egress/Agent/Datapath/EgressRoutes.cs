@@ -12,7 +12,7 @@ namespace Fabric.Egress.Agent;
 /// </remarks>
 public static class EgressRoutes
 {
-    /// <summary>Before the main table, and before the rules that <c>ip rule add</c> numbers downward from there.</summary>
+    /// <summary>The routing rules' priority: ahead of the main table's rule, and of those that <c>ip rule add</c> numbers downward from there.</summary>
     internal const uint Priority = 6_417;
 
     /// <summary>An interface's table has this number plus the interface's index.</summary>

@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.Encryption.Agent;
 
-/// <summary>Manages the kernel's WireGuard devices, the routes that send tunnel packets through them, and the rules of strict mode.</summary>
+/// <summary>Manages the WireGuard devices, the routes that send tunnel packets through them, and the rules that drop plaintext (strict mode).</summary>
 /// <remarks>Used from the event loop, one call at a time; calls complete on it. Failures are <see cref="KernelException"/>.</remarks>
 public interface IWireGuard
 {
@@ -20,7 +20,7 @@ public interface IWireGuard
 
 /// <summary>The settings that are fixed while the agent runs.</summary>
 /// <param name="OverlayPort">0 for GRE.</param>
-/// <param name="Port">The first of this node's UDP ports.</param>
+/// <param name="Port">The first of this node's consecutive UDP ports, one for each WireGuard device.</param>
 /// <param name="MtuBytes">The largest tunnel packet. WireGuard fragments its own packet if that exceeds the underlay's MTU.</param>
 public sealed record WireGuardSettings(int OverlayPort, ImmutableArray<IpAddress> Vteps, int Port, int MtuBytes)
 {

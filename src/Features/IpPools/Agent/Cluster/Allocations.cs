@@ -9,8 +9,8 @@ using Fabric.Messages;
 namespace Fabric.IpPools.Agent;
 
 /// <summary>The state of <see cref="IpAllocator"/>.</summary>
-/// <param name="Quarantined">The blocks of removed nodes.</param>
-/// <param name="Claims">By NAMESPACE/NAME.</param>
+/// <param name="Quarantined">The blocks (per-node CIDRs) of removed nodes, which are withheld from reuse for a while.</param>
+/// <param name="Claims">The PodIPClaims, by NAMESPACE/NAME.</param>
 /// <param name="LastClaimed">The newest claim's address in each subnet. The next one follows it, so that a released address is not reused soon.</param>
 public sealed record Allocations(
     ImmutableSortedDictionary<string, IpPool> Pools,

@@ -10,7 +10,7 @@ using Fabric.Messages;
 namespace Fabric.IpPools.Agent;
 
 /// <summary>Exempts PodIPPool addresses from SNAT to kube-proxy's ClusterIPs, and with <c>masquerade: false</c> also to external destinations.</summary>
-/// <param name="Peers">Connections to them stay masqueraded: a node would reply through its bridge, which has not seen the request.</param>
+/// <param name="Peers">Other nodes. Connections to them stay masqueraded: a node would reply through its bridge, which has not seen the request.</param>
 internal sealed record SourceNatRules(ImmutableArray<IpPool> Pools, ImmutableSortedDictionary<NodeName, TunnelEvent.TunnelOpened> Peers)
     : IHostSetup, INodeRules
 {
@@ -35,7 +35,7 @@ internal sealed record SourceNatRules(ImmutableArray<IpPool> Pools, ImmutableSor
             var elements = addresses.Count == 0 ? "" : $" elements = {SetOf(addresses)};";
             text.Append(CultureInfo.InvariantCulture, $"    set othernodes{family.Version} {{ typeof {family.Ip} daddr;{elements} }}\n");
         }
-        // After the node's chain, which translates a pod that reaches itself, and before kube-proxy's.
+        // Runs after Fabric's main postrouting chain, which SNATs hairpin traffic, and before kube-proxy's.
         text.Append("    chain poolsources {\n        type nat hook postrouting priority srcnat - 5; policy accept;\n");
         foreach (var family in FamiliesOf(Pools))
             text.Append(CultureInfo.InvariantCulture, $"        {PreserveSourceRule(family, spec)}\n");

@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.IpPools.Agent;
 
-/// <summary>The Ready condition of a pool or a claim. docs/reference/conditions.md lists the reasons.</summary>
+/// <summary>The Ready condition of a PodIPPool or a PodIPClaim. docs/reference/conditions.md lists the reasons.</summary>
 internal sealed record ReadyCondition(bool IsTrue, string Reason, string Message)
 {
     public const string Invalid = "Invalid", Overlaps = "Overlaps", Immutable = "Immutable", InUse = "InUse", Pending = "Pending";

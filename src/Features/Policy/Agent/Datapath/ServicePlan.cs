@@ -15,7 +15,7 @@ internal sealed class ServicePlan(BridgeEvent.BridgeConfigured bridge)
     private PolicyState _latest = PolicyState.Empty, _evaluated = PolicyState.Empty;
     private ImmutableArray<ServiceVerdict> _verdicts = [];
 
-    /// <summary>The verdicts on connections to the Services of <see cref="ServiceEvaluator"/>.</summary>
+    /// <summary>The verdicts on connections to Services that must be decided before kube-proxy's DNAT (<see cref="ServiceEvaluator"/>).</summary>
     public ImmutableArray<ServiceVerdict> VerdictsFor(PolicyState policies)
     {
         if (ReferenceEquals(policies, _latest))
@@ -44,7 +44,7 @@ internal sealed class ServicePlan(BridgeEvent.BridgeConfigured bridge)
         ];
     }
 
-    /// <summary>The sets, reduced to the few members that contain a Service endpoint. Returns the same instance while the result is unchanged.</summary>
+    /// <summary>The rules' peer address sets, reduced to the few CIDRs that contain a Service endpoint. An unchanged result is the same instance.</summary>
     private ImmutableSortedDictionary<string, ImmutableSortedSet<PolicyPeer>> ReduceToEndpoints(PolicyState policies)
     {
         var (nonPodServices, balancers) =

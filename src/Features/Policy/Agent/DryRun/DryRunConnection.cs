@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.Policy.Agent;
 
-/// <summary>A recorded connection with the pods at its ends.</summary>
+/// <summary>A recorded connection with the pods at its ends, for evaluating a policy change before it is applied.</summary>
 /// <param name="Source">Null if the source is not a pod.</param>
 internal sealed record DryRunConnection(
     NetworkName? Network, ConnectionTuple Connection, ClusterPods.OwningPod? Source, ClusterPods.OwningPod? Target, DateTimeOffset First, DateTimeOffset Last,
@@ -118,6 +118,8 @@ internal enum DryRunEffect
 {
     /// <summary>The connection is allowed now, and would be denied.</summary>
     Denied,
+    /// <summary>The connection is denied now, and would be allowed.</summary>
     Allowed,
+    /// <summary>The connection is allowed now. The new verdict depends on which DNS name the pod used, which is unknown.</summary>
     Undecided,
 }

@@ -14,7 +14,7 @@ internal interface IPeerSource
     /// <summary>Whether this agent would become the leader if the present one failed.</summary>
     bool IsNextLeader => false;
 
-    /// <summary>Follows the sets until cancelled, or until the other agent stops responding.</summary>
+    /// <summary>Streams changes to the selectors' address sets until cancelled, or until the other agent stops responding.</summary>
     /// <param name="sets">Each set's name, and the digest of the locally known members; null if none are known.</param>
     /// <param name="onAccepted">Called once an agent has accepted the request. Lines may arrive much later.</param>
     /// <param name="onLine">Receives each line.</param>

@@ -106,7 +106,7 @@ public static class HostServiceFlows
     }
 
     /// <summary>
-    /// The flows of one frontend for its node port and for its addresses other than the ClusterIP. The node itself gets endpoints by the policy for in-cluster
+    /// The flows of one frontend (a Service port) for its node port and external addresses. The node itself gets endpoints by the policy for in-cluster
     /// clients, and external clients by the external traffic policy.
     /// </summary>
     /// <param name="hostAddresses">The host's addresses. A source range that contains one of them allows the node itself.</param>

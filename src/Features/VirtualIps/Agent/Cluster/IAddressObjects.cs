@@ -5,7 +5,7 @@ using Fabric.Messages;
 
 namespace Fabric.VirtualIps.Agent;
 
-/// <summary>The address pools and the objects that request addresses, which the leader watches and updates while it holds the lease.</summary>
+/// <summary>The address pools and the objects that request addresses, which the leader watches and updates during its term.</summary>
 public interface IAddressObjects
 {
     /// <summary>Raised after each change of the result of <see cref="Snapshot"/>.</summary>

@@ -15,7 +15,7 @@ internal sealed class VirtualIpInterfaces(IEnumerable<Link> links, IEnumerable<I
     private readonly ILookup<IpAddress, InterfaceAddress> _hostAddresses = hostAddresses.ToLookup(a => IpAddress.From(a.Address));
 
     /// <summary>The interface whose subnet contains the address, else the underlay interface.</summary>
-    /// <param name="interfaces">If not null, the first of these interfaces is used instead. Interfaces with a link are preferred in both cases.</param>
+    /// <param name="interfaces">If not null, the first of these interfaces is used instead. Those with a carrier are preferred in both cases.</param>
     /// <param name="fault">If there is none: why, and what to do.</param>
     public Link? Find(IpAddress address, ImmutableArray<string>? interfaces, out string fault)
     {

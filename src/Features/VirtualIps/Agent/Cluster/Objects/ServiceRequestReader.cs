@@ -21,7 +21,7 @@ internal static class ServiceRequestReader
 
     private const string KubeVipAddresses = "kube-vip.io/loadbalancerIPs";
 
-    // Charts carry the annotations of MetalLB and kube-vip. In each list the first one that a Service has counts.
+    // Existing Helm charts set MetalLB's and kube-vip's annotations, so these are accepted too. Each list is in order of precedence.
     private static readonly string[] s_addresses = [Addresses, "metallb.io/loadBalancerIPs", "metallb.universe.tf/loadBalancerIPs", KubeVipAddresses];
     private static readonly string[] s_sharingKeys = [SharingKey, "metallb.io/allow-shared-ip", "metallb.universe.tf/allow-shared-ip"];
     private static readonly string[] s_pools = ["metallb.io/address-pool", "metallb.universe.tf/address-pool"];
