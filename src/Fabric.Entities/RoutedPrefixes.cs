@@ -4,9 +4,9 @@ using Fabric.Messages;
 
 namespace Fabric.Entities;
 
-/// <summary>Pod addresses of the default network that are routed to a node in addition to its pod CIDRs. None of them is reserved for the node.</summary>
-/// <param name="Pool">The name of the range that it belongs to.</param>
-/// <param name="Claim">NAMESPACE/NAME of the claim that reserves this single address; null for an ordinary block.</param>
+/// <summary>A default-network prefix that is routed to a node in addition to its pod CIDRs. The node reserves none of its addresses for itself.</summary>
+/// <param name="Pool">The name of the prefix's PodIPPool.</param>
+/// <param name="Claim">NAMESPACE/NAME of the PodIPClaim that reserves this single address; null for an ordinary block.</param>
 public sealed record RoutedPrefix(Cidr Prefix, NodeName Node, [property: Redact(Sensitive.Identifier)] string Pool,
     [property: Redact(Sensitive.PodKey), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Claim = null);
 

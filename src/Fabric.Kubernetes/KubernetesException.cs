@@ -10,7 +10,7 @@ public sealed class KubernetesException(
 {
     public string Request { get; } = request;
 
-    /// <summary>The message without the request, so that it is the same for all requests that one fault stops.</summary>
+    /// <summary>The message without the request, so that it is the same for all requests that fail for the same cause.</summary>
     public string Reason { get; } = message;
 
     public ApiFault Fault { get; } = fault;

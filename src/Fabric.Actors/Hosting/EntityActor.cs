@@ -230,7 +230,7 @@ internal sealed partial class EntityActor<TState>(EntitySlot slot, IEntity<TStat
             Reply(topic, stopReason);
     }
 
-    // A record stream logs facts after they happen. Its entity keeps running in memory while the journal is unwritable, and then persists its current state.
+    // An entity that only records past facts keeps running in memory while the journal is unwritable (a gap). Persisting its current state closes the gap.
     private void TryToCloseGap()
     {
         var gap = slot.Gap!;

@@ -2,7 +2,7 @@ using Fabric.Messages;
 
 namespace Fabric.Actors;
 
-/// <summary>Streams of events with optimistic concurrency, their heads and their snapshots.</summary>
+/// <summary>Streams of events with optimistic concurrency, their heads (last positions) and their snapshots.</summary>
 /// <remarks>
 /// All members may be called from any thread. If the storage fails, an append returns <see cref="AppendOutcome.Unknown"/> and does not throw; reads
 /// throw <see cref="JournalException"/>. Every implementation inherits the tests in JournalContract.

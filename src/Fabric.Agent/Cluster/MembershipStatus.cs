@@ -19,7 +19,7 @@ public sealed class MembershipStatus(NodeParameters node, IEntityHost host, Node
     /// <summary>Why this node is not a member; null if it is.</summary>
     public string? RemovalReason => (_isRemoved ?? projection.State.Removal is not null) ? _reason ?? projection.State.Removal?.Reason : null;
 
-    /// <summary>The pod CIDRs that this node is to use; null until they are known. The journal follows a moment later.</summary>
+    /// <summary>The pod CIDRs that this node is to use; null until they are known. They are journalled shortly after being set.</summary>
     public ImmutableArray<Cidr>? AssignedCidrs { get; set; }
 
     public bool IsDrained => _isDrained ?? projection.State.IsDrained;

@@ -26,7 +26,7 @@ internal static class StateInUse
             .FirstOrDefault(Math.Max(range.PrefixLength, range.IsV6 ? node.Options.NodePrefixLengthV6 : node.Options.NodePrefixLength));
     }
 
-    /// <summary>The default network's mesh.</summary>
+    /// <summary>The default network's mesh: its nodes with their VTEPs and pod CIDRs.</summary>
     public static VtepMesh.State? Mesh(NodeParameters node, NodeState state) =>
         Mesh(node, state, state.PodCidrs, state.Tunnels.Values.Where(t => t.Key is null));
 

@@ -3,7 +3,7 @@ using Fabric.Messages;
 namespace Fabric.Agent.CniServer;
 
 /// <summary>Lets one ADD run at a time for each attachment, since IPAM plugins refuse to allocate twice.</summary>
-/// <remarks>Lives on the event loop, in memory only: a restarted agent finds no plugin of its own running.</remarks>
+/// <remarks>Lives on the event loop. The locks are not persisted, because a restarted agent has no IPAM call in progress.</remarks>
 public sealed class PendingAdds
 {
     private readonly SortedDictionary<AttachmentId, AddLock> _locks = [];

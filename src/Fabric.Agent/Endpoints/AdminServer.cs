@@ -36,7 +36,7 @@ public sealed class AdminServer(IEnumerable<IAdminRoutes> sources, NodeReader re
         // Don't dispose _stopping: a request that outlives the shutdown timeout still uses its token.
     }
 
-    /// <summary>Answers as the admin socket does, but refuses operations and the agents' subscriptions.</summary>
+    /// <summary>Answers as the admin socket does, but refuses mutating requests and the agents' subscriptions.</summary>
     public Task HandleReadOnlyAsync(HttpContext context)
     {
         var (path, isGet) = (context.Request.Path.Value ?? "", HttpMethods.IsGet(context.Request.Method));

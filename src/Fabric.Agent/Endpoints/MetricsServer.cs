@@ -16,7 +16,7 @@ public sealed class MetricsServer(
 {
     private static readonly TimeSpan LoopDeadline = TimeSpan.FromSeconds(2);
 
-    // A scrape replaces series and adds differences, so two must not overlap.
+    // A scrape replaces series and increments counters by deltas, so scrapes must not overlap.
     private readonly SemaphoreSlim _scraping = new(1);
     private HttpSocket? _socket;
     private double? _startSeconds;

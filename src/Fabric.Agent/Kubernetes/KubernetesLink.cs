@@ -13,7 +13,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.Agent.Kubernetes;
 
-/// <summary>This node's side of Kubernetes: its Node object, its pods with their annotations, and Events on them.</summary>
+/// <summary>Watches this node's Node object and pods, reads the pods' annotations, and reports Events on the pods.</summary>
 /// <remarks>Lives on the event loop. Forwarding and attaching need nothing from here, so it simply waits while the API is unreachable.</remarks>
 public sealed class KubernetesLink : IKubernetesLink, IAgentPart
 {

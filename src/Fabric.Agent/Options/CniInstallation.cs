@@ -12,7 +12,7 @@ namespace Fabric.Agent.Options;
 /// </param>
 public sealed record CniInstallation(string Binary, string? BinDir, string? ConfDir, string ConfName, bool HasCompatibilityNames)
 {
-    /// <summary>A directory of third-party plugins, each installed unless the runtime's directory has one of that name. It may not exist.</summary>
+    /// <summary>A directory of third-party plugins, each installed unless the runtime's directory has one of that name. It need not exist.</summary>
     public string? ThirdPartyPluginsDir { get; init; }
 
     /// <summary>The binary's paths on the host.</summary>

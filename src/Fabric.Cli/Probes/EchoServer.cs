@@ -4,7 +4,7 @@ using System.Text;
 
 namespace Fabric.Cli;
 
-/// <summary>Answers probes until it is disposed. It sends the token on each TCP connection, and echoes datagrams.</summary>
+/// <summary>Answers connectivity probes until disposed. It sends a token on each TCP connection, and echoes datagrams that start with that token.</summary>
 internal sealed class EchoServer : IDisposable
 {
     private readonly List<Socket> _sockets = [];

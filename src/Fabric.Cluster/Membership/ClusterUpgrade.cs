@@ -5,7 +5,7 @@ using static Fabric.Cluster.Membership;
 
 namespace Fabric.Cluster;
 
-/// <summary>Finalizes upgrades, and rejects agents of earlier releases afterwards.</summary>
+/// <summary>Finalizes upgrades, which enables the new release's event formats, and rejects agents of earlier releases afterwards.</summary>
 internal static class ClusterUpgrade
 {
     public static Decision FinalizeUpgrade(State state, Command.FinalizeUpgrade upgrade, DateTimeOffset at)

@@ -1,6 +1,6 @@
 namespace Fabric.Cluster;
 
-/// <summary>Merges the members of a replica and of the store. The leader then corrects their states from the leases.</summary>
+/// <summary>Merges a node's copy of the membership into a store that has lost events. The leader then corrects member states from the leases.</summary>
 internal static class MembershipMerge
 {
     public static Membership.State Merge(StateMerge<Membership.State> merge)

@@ -91,7 +91,7 @@ public sealed class VirtualNetworkController(LeaderTerm term, INetworkObjects? s
             byUid.Remove(uid);
     }
 
-    /// <summary>Syncs each network's mesh with the nodes that have blocks or addresses in it. A deleted network's mesh is emptied.</summary>
+    /// <summary>Syncs each network's mesh (its VTEPs) with the nodes that have blocks or addresses in it. A deleted network's mesh is emptied.</summary>
     private async Task<TimeSpan?> SyncNetworksAsync(CancellationToken cancellationToken)
     {
         if (_networks.State.Networks.IsEmpty && _networks.State.Deleted.IsEmpty)

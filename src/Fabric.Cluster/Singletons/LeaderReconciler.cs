@@ -6,7 +6,7 @@ using static Fabric.Cluster.LeaderTerm;
 namespace Fabric.Cluster;
 
 /// <summary>
-/// The leader's reconciliation loop for one term. Each round derives members from leases, pod CIDRs from members, and meshes from both, and then runs the
+/// The leader's reconciliation loop for one term. Each round derives members from leases, pod CIDRs from members, and VTEP meshes from both, then runs the
 /// features' controllers.
 /// </summary>
 /// <remarks>
@@ -50,7 +50,7 @@ internal sealed class LeaderReconciler
         term.Entities.EventWritten += (stream, e) => _repeatLimiter.RecordWrite(stream, () => Encoding.UTF8.GetBytes(e.Describe()));
     }
 
-    /// <summary>The features' controllers, in the order of their steps.</summary>
+    /// <summary>The features' controllers, in the order in which each round runs them.</summary>
     public ImmutableArray<ISingletonController> Controllers { get; }
 
     /// <summary>Reconciles until cancelled, until the singleton lease may have expired, or until a stream needs a newer release.</summary>

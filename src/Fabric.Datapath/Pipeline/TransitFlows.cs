@@ -7,7 +7,7 @@ using static Fabric.Datapath.Pipeline.PipelineSteps;
 namespace Fabric.Datapath.Pipeline;
 
 /// <summary>
-/// The flows of transit pods, which forward traffic as part of a service chain. Normally, every address resolves to the virtual MAC, and packets are
+/// The flows of transit pods, which forward traffic as part of a service chain. Normally, every address resolves to the router's MAC, and packets are
 /// forwarded by destination IP. A transit pod is a next hop instead: its address resolves to its own MAC, and it receives all frames to that MAC.
 /// </summary>
 /// <remarks>

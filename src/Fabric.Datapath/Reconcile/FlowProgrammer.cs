@@ -6,7 +6,7 @@ using Fabric.Ovs.OpenFlow;
 
 namespace Fabric.Datapath.Reconcile;
 
-/// <summary>Programs the planned flows and groups, either incrementally or by comparing them with a dump of the bridge.</summary>
+/// <summary>Programs the plan (the desired flows, by owning entity) and its groups, incrementally or by comparison with a dump of the bridge.</summary>
 internal sealed class FlowProgrammer(
     ISwitch ovs, NodeProjection projection, FlowPlan planner, ProgrammedGroups groups, ReconcileLog log, TimeProvider time, IReconcileObserver observer)
 {
@@ -73,7 +73,7 @@ internal sealed class FlowProgrammer(
         var dump = await DumpAsync(groups.State, cancellationToken);
         var comparison = FlowComparison.Of(dump.Flows, [.. Programmed.All]);
         var sent = time.GetUtcNow();
-        // The groups of a refused owner are sent when it is tried again.
+        // If Open vSwitch refused an owner's flows, its groups are sent when those are retried.
         var missing = dump.MissingGroups with { Set = dump.MissingGroups.Set.RemoveAll(g => _refused.Contains(g.Owner)) };
         // If a repair is refused, the pass fails, and the resynchronization that follows isolates the refusal.
         if (repairDrift && !(comparison.IsEqual && missing.Set.IsEmpty))

@@ -18,7 +18,7 @@ public sealed class MacWatcher(IKernel kernel, IEntityHost host, TimeProvider ti
     private readonly Dictionary<AttachmentId, CancellationTokenSource> _watches = [];
 
     /// <summary>Starts the watch. Once this has completed, no change is missed.</summary>
-    /// <param name="forwarding">The watch is opened at once, and read when this task has succeeded.</param>
+    /// <param name="forwarding">Completes when the pod's port forwards. The watch is opened at once, but read only after that.</param>
     /// <exception cref="KernelException">The pod's namespace can't be watched.</exception>
     public async Task WatchAsync(DriverRequest request, DriverCall.Plumb call, Sandbox sandbox, Task forwarding, CancellationToken cancellationToken)
     {

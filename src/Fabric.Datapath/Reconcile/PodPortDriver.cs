@@ -27,7 +27,7 @@ public sealed class PodPortDriver(
         var token = deadline.Token;
         await steps.CreateAsync(request, call.Attachment, call.Attempt, async (link, beginStep) =>
         {
-            // Open vSwitch takes longest. The work in the pod's namespace is prepared meanwhile, and all three end before the namespace is released.
+            // Open vSwitch takes longest. Prepare the address announcement and MAC watch meanwhile, and await all before releasing the namespace.
             var forwarding = ForwardAsync(call, link, beginStep, token);
             await Task.WhenAll(forwarding, kernel.AnnounceAsync(link.Request, link.Sandbox, forwarding, token),
                 _macs.WatchAsync(request, call, link.Sandbox, forwarding, token));

@@ -36,6 +36,7 @@ public readonly record struct Cookie
         return value >> 60 == 0xf && (value >> 48 & 0xff) == 0;
     }
 
+    /// <summary>Whether the cookie marks a flow that a feature programs directly, outside the reconciled set of desired flows.</summary>
     public static bool IsUnplanned(ulong value) => TryRead(value, out var cookie) && cookie.Kind == FlowKind.Unplanned;
 
     /// <summary>As ovs-ofctl writes it.</summary>

@@ -14,7 +14,7 @@ public sealed record Difference(string Kind, string Subject, string? Expected, s
     public string? Remedy { get; init; }
 }
 
-/// <summary>Refers to an event: a stream's last event with a name, the event that interned a text, or a feature-specific subtype.</summary>
+/// <summary>Refers to an event: a stream's last event of a given name, the event that stored an interned string, or a feature-specific subtype.</summary>
 public abstract record EventReference
 {
     public sealed record Event(PersistenceId Stream, string Name) : EventReference;

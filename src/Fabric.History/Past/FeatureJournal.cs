@@ -11,7 +11,7 @@ public abstract class FeatureJournal : IContribution
 {
     public static IReadOnlyList<FeatureJournal> All => InstalledFeatures.Of<FeatureJournal>();
 
-    /// <summary>The name in messages, after "the journal of".</summary>
+    /// <summary>The display name, which messages use as in "the journal of DNS answers".</summary>
     public abstract string Title { get; }
 
     public abstract string FileName { get; }

@@ -64,7 +64,7 @@ internal sealed class NodeTimeline : IAsyncDisposable
         }
     }
 
-    /// <summary>The initial periods that these feature journals have dropped. Their oldest retained state is used for those periods.</summary>
+    /// <summary>The periods that retention has dropped from these feature journals. Their oldest retained state is used for those periods.</summary>
     public IEnumerable<HistoryGap> GapsOf(IReadOnlySet<FeatureJournal?> journals) =>
         _cursors.Where(cursor => journals.Contains(cursor.Journal)).Select(cursor => cursor.Gap).OfType<HistoryGap>();
 

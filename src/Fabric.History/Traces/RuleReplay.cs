@@ -14,7 +14,7 @@ public sealed record ReplayedOutcome(Exchange Exchange, VerdictFlip? Flip)
 /// </summary>
 public static class RuleReplay
 {
-    /// <param name="since">A journal that begins later contributes its oldest state.</param>
+    /// <param name="since">The start of the replay. A journal that begins later contributes its oldest state.</param>
     /// <returns>For each packet its results, oldest first.</returns>
     public static async Task<Dictionary<PacketQuery, List<ReplayedOutcome>>> RunAsync(IEnumerable<NodeHistory> histories, IEnumerable<PacketQuery> packets,
         DateTimeOffset since, DateTimeOffset? until, CancellationToken cancellationToken)

@@ -8,7 +8,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.HistoryServer;
 
-/// <summary>Serves <see cref="ArchiveRoutes"/> to authenticated agents.</summary>
+/// <summary>Serves <see cref="ArchiveRoutes"/> to authenticated agents, which upload and read segments (time slices of a node's history).</summary>
 internal sealed partial class ArchiveApi(SegmentCatalog catalog, SegmentReceiver receiver, NodeIndex index, Maintenance maintenance, ServerMetrics metrics,
     TimeProvider time, ILogger<ArchiveApi> log) : IDisposable
 {

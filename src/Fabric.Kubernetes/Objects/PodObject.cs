@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace Fabric.Kubernetes;
 
-/// <summary>A Pod (core/v1): only read.</summary>
+/// <summary>A Pod (core/v1), with only the fields that Fabric reads.</summary>
 public sealed record PodObject(ObjectMeta Metadata, PodSpec? Spec = null, PodStatus? Status = null) : IApiObject
 {
     public static ResourceKind<PodObject> Resource { get; } =

@@ -2,11 +2,11 @@ using System.Net.Sockets;
 
 namespace Fabric.Linux.Route;
 
-/// <summary>A routing rule that looks up packets with exactly one mark in a table, as <c>ip rule add fwmark MARK lookup TABLE</c> does.</summary>
+/// <summary>A routing rule that selects a table for packets with a given firewall mark, as <c>ip rule add fwmark MARK lookup TABLE</c> does.</summary>
 /// <param name="Priority">Rules with lower numbers come first; that of the main table has 32766.</param>
 public sealed record MarkRule(AddressFamily Family, uint Priority, uint Mark, uint Table)
 {
-    /// <summary>RTPROT_KERNEL (linux/rtnetlink.h). systemd-networkd deletes the rules with any other protocol that it has not made.</summary>
+    /// <summary>RTPROT_KERNEL (linux/rtnetlink.h). systemd-networkd deletes other programs' rules unless they have this protocol.</summary>
     public const byte KernelProtocol = 2;
 
     /// <summary>Whether it looks up all other packets instead, as <c>ip rule add not fwmark MARK</c> does.</summary>

@@ -51,7 +51,7 @@ public sealed partial class RouteNetlink
     public bool DeleteLink(string name) => Delete($"delete link {name}", 0, name);
 
     /// <summary>Deletes every link of a group of this namespace in one step: 100 veths take about 40 ms.</summary>
-    /// <param name="group">The group, not 0: that is where every other link is.</param>
+    /// <param name="group">The link group. Must not be 0, the default group of all links.</param>
     /// <returns>False when the group was empty.</returns>
     public bool DeleteGroup(uint group)
     {

@@ -17,7 +17,7 @@ public sealed record CheckResult(string Check, string? Node, CheckStatus Status,
     public static CheckResult Fail(string check, string message, string? remedy) => new(check, null, CheckStatus.Failed, message, remedy);
 }
 
-/// <summary>In order of severity.</summary>
+/// <summary>A check's outcome, from least to most severe.</summary>
 [JsonConverter(typeof(JsonStringEnumConverter<CheckStatus>))]
 public enum CheckStatus
 {

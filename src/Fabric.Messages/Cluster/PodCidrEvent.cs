@@ -27,7 +27,7 @@ public abstract record PodCidrEvent : IEvent
         public override string Describe() => $"node {Node} was assigned {string.Join(", ", Cidrs)}";
     }
 
-    /// <summary>The blocks are released, and can be reassigned after the quarantine.</summary>
+    /// <summary>A node's pod CIDRs are released, and can be reassigned after a quarantine period.</summary>
     public sealed record PodCidrFreed(NodeName Node, [property: Redact(Sensitive.Uid)] string NodeUid, ImmutableArray<Cidr> Cidrs, string Reason,
         DateTimeOffset At)
         : PodCidrEvent
@@ -35,7 +35,7 @@ public abstract record PodCidrEvent : IEvent
         public override string Describe() => $"{string.Join(", ", Cidrs)} of node {Node} freed: {Reason}";
     }
 
-    /// <summary>At least 80 % of one family's blocks are assigned. Written each time that usage rises to this threshold.</summary>
+    /// <summary>At least 80 % of one IP family's blocks (pod CIDRs) are assigned. Written each time that usage rises to this threshold.</summary>
     /// <param name="ClusterCidrs">The family's ranges.</param>
     /// <param name="Assigned">The number of blocks assigned to nodes.</param>
     /// <param name="Blocks">The total number of blocks.</param>

@@ -4,7 +4,7 @@ namespace Fabric.Messages;
 
 /// <summary>An event type's entry in the catalog, created by <see cref="EventCatalog.Builder"/>.</summary>
 /// <param name="Json">Its stored form. Redaction follows the types and the <see cref="RedactAttribute"/>s in it.</param>
-/// <param name="Level">The format level of the release that introduced the event.</param>
+/// <param name="Level">The storage format version of the release that introduced the event.</param>
 public sealed record EventDeclaration(string Manifest, JsonTypeInfo Json, int Level)
 {
     /// <summary>The manifest without its version, as used in event queries.</summary>

@@ -46,7 +46,7 @@ public abstract record BridgeEvent : IEvent
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
         public int? DirectMtuBytes { get; init; }
 
-        /// <summary>By how much <see cref="MtuBytes"/> is lowered to leave room for an outer encapsulation.</summary>
+        /// <summary>By how much <see cref="MtuBytes"/> is lowered to leave room for an outer encapsulation, such as WireGuard.</summary>
         [JsonPropertyName("encryptionOverheadBytes")]
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
         public int ReservedBytes { get; init; }
@@ -55,7 +55,7 @@ public abstract record BridgeEvent : IEvent
         [JsonIgnore]
         public int PodMtuBytes => DirectMtuBytes ?? MtuBytes;
 
-        /// <summary>Interned with this event, so that a flow's cookie can be resolved to its stream.</summary>
+        /// <summary>The strings that the journal interns with this event, so that a flow's cookie can be resolved to its stream.</summary>
         [JsonIgnore]
         public ImmutableArray<(long Id, string Text)> Texts
         {

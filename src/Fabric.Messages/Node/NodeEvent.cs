@@ -44,9 +44,9 @@ public abstract record NodeEvent : IEvent
     }
 
     /// <summary>
-    /// Attachments that kept addresses of a block that is no longer this node's: other nodes send packets for them elsewhere.
+    /// Attachments that kept addresses of a pod CIDR that is no longer this node's: other nodes send packets for them elsewhere.
     /// </summary>
-    /// <param name="Cidrs">The blocks that this node has now.</param>
+    /// <param name="Cidrs">The node's current pod CIDRs.</param>
     /// <param name="Pods">The pod of each attachment, in the same order. Null if one is not known, as outside Kubernetes.</param>
     public sealed record AttachmentsStranded(ImmutableArray<AttachmentId> Attachments, ImmutableArray<Cidr> Cidrs,
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] ImmutableArray<PodRef>? Pods = null) : NodeEvent

@@ -9,7 +9,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Fabric.Node.Agent;
 
-/// <summary>The agent's HTTP endpoints: the admin socket, metrics, probes. None can stop the agent.</summary>
+/// <summary>The agent's HTTP endpoints: the admin socket, metrics, probes. A failed request never stops the agent.</summary>
 internal sealed class AgentEndpoints : IAsyncDisposable
 {
     private readonly List<IAsyncDisposable> _servers = [];

@@ -12,7 +12,7 @@ public sealed partial class OpenFlowConnection
     /// </summary>
     /// <remarks>
     /// Open vSwitch keeps at most 100 packets that this side has not read, and drops further ones. The meter <see cref="Meter.Controller"/> limits their rate
-    /// before they cost anything.
+    /// in the datapath.
     /// </remarks>
     /// <param name="received">Runs on the receive loop, so it must return at once.</param>
     public Task ReceivePacketsAsync(Action<PacketIn> received, CancellationToken cancellationToken = default)

@@ -4,6 +4,6 @@ namespace Fabric.Ovs.OpenFlow;
 /// <param name="Actions">Applied to the frame. Instructions such as <c>goto_table</c> are not allowed.</param>
 public sealed record PacketOut(ReadOnlyMemory<byte> Frame, ActionList Actions)
 {
-    /// <summary>The port by which the frame seems to arrive. It matters if the actions send the frame through the tables.</summary>
+    /// <summary>The frame's <c>in_port</c>. It matters if the actions send the frame through the tables.</summary>
     public OfPort InPort { get; init; } = OfPort.Controller;
 }

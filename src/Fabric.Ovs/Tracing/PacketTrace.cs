@@ -42,7 +42,7 @@ public sealed record TraceStep(byte Table, Flow? Flow, Packet Before, Packet Aft
 /// <summary>A packet that leaves the bridge.</summary>
 /// <param name="Port">The port: LOCAL for the bridge's interface, FLOOD or ALL for many, CONTROLLER for a packet-in.</param>
 /// <param name="Packet">
-/// As it leaves (<see cref="Packet.OnTheWire"/>). Tunnel fields count only if the port is a tunnel; they may be those that the
+/// The packet as sent (<see cref="Packet.OnTheWire"/>). Tunnel fields apply only if the port is a tunnel; they may be those that the
 /// packet came in with.
 /// </param>
 /// <param name="Flow">The flow that sends it.</param>

@@ -9,7 +9,7 @@ namespace Fabric.Ovs.Unixctl;
 /// Calls the commands of a daemon of Open vSwitch, such as <c>ofproto/trace</c>, by its control socket, as ovs-appctl(8) does: JSON-RPC,
 /// one connection for each call. May be used from any thread.
 /// </summary>
-/// <param name="socketPath">The control socket, what the daemon was given as <c>--unixctl</c>.</param>
+/// <param name="socketPath">The path of the daemon's control socket (its <c>--unixctl</c> option).</param>
 public sealed class UnixctlClient(string socketPath)
 {
     private const int PartBytes = 64 * 1024;
@@ -40,7 +40,7 @@ public sealed class UnixctlClient(string socketPath)
     }
 
     /// <summary>Calls a command and returns its output.</summary>
-    /// <exception cref="UnixctlException">The daemon is not there, or answers with an error, which the message has.</exception>
+    /// <exception cref="UnixctlException">The daemon is unreachable, or returned an error.</exception>
     public async Task<string> CallAsync(string command, IReadOnlyList<string> arguments, CancellationToken cancellation)
     {
         var text = new StringBuilder();
@@ -54,7 +54,7 @@ public sealed class UnixctlClient(string socketPath)
     }
 
     /// <summary>Calls a command with large output, and streams its lines.</summary>
-    /// <exception cref="UnixctlException">The daemon is not there, or answers with an error, which the message has.</exception>
+    /// <exception cref="UnixctlException">The daemon is unreachable, or returned an error.</exception>
     public async IAsyncEnumerable<string> ReadLinesAsync(
         string command, IReadOnlyList<string> arguments, [EnumeratorCancellation] CancellationToken cancellation)
     {

@@ -5,7 +5,7 @@ using Fabric.Cluster;
 namespace Fabric.Remoting;
 
 /// <summary>A snapshot of the leases from which the Akka cluster forms: one names its founder, and each member holds one as its slot.</summary>
-/// <param name="FoundingVersion">The version of the founding record's lease; 0 if there is none.</param>
+/// <param name="FoundingVersion">The version of the lease that names the founder; 0 if there is none.</param>
 /// <param name="IsFoundingLeaseLive">Whether that lease is still live, in which case the founder may be about to report that it is up.</param>
 /// <param name="Slots">The member slots, ordered by number.</param>
 internal sealed record ClusterSnapshot(FoundingRecord Founding, long FoundingVersion, bool IsFoundingLeaseLive, ImmutableArray<ObservedSlot> Slots)

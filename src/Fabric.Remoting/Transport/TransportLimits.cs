@@ -6,7 +6,7 @@ public sealed record TransportLimits
     /// <summary>The maximum message size. Gossip for 100 members takes about 10 kB.</summary>
     public int MaxFrameBytes { get; init; } = 1 << 20;
 
-    /// <summary>The read rate limit per connection. In a cluster of 100, a member sends about 20 per second. Response parts are sent one at a time.</summary>
+    /// <summary>The read limit per connection. Among 100 members, each sends about 20 frames a second. Response chunks are sent one at a time.</summary>
     public int MaxFramesPerSecond { get; init; } = 2000;
 
     /// <summary>The size of each connection's send queue. When it is full, Akka buffers further messages.</summary>

@@ -6,7 +6,7 @@ using Fabric.Ui.Journals;
 
 namespace Fabric.Ui.Map;
 
-/// <summary>Builds the map of a moment from the nodes' states and flow records. Thread-safe.</summary>
+/// <summary>Builds the cluster map for a point in time from the nodes' states and flow records. Thread-safe.</summary>
 internal sealed class MapReader(ClusterIndex cluster, ConnectionReader connectionReader)
 {
     /// <summary>How far back from the moment connections are shown.</summary>

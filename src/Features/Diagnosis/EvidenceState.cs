@@ -6,6 +6,7 @@ using Fabric.Messages;
 namespace Fabric.Diagnosis;
 
 /// <summary>A node's recorded Services and active faults, built from its <see cref="EvidenceRecorded"/> events.</summary>
+/// <remarks><c>HasServices</c> is true if the node records Services and has all of them.</remarks>
 public sealed record EvidenceState(ImmutableSortedDictionary<string, ServiceRecord> Services, ImmutableSortedDictionary<string, SliceRecord> Slices,
     ImmutableSortedDictionary<string, NodeFault> Faults, bool HasServices) : IStateSlice
 {

@@ -18,7 +18,7 @@ public sealed class EgressLayout : IFeatureTables
     /// </summary>
     public static Vni ReplyKey => Vni.FirstReserved;
 
-    /// <summary>reg0[10]: arrived through the tunnel with one of these keys. With a <see cref="Number"/> it is a peer's packet, without one a reply.</summary>
+    /// <summary>reg0[10]: the packet arrived with an egress tunnel key. With a <see cref="Number"/> it is a peer's packet, without one a reply.</summary>
     public static Subfield IsFromTunnel { get; } = OxmField.Registers[0][10, 10];
 
     /// <summary>reg0[14]: a learned flow has set the tunnel endpoints for the node that holds the packet's egress IP.</summary>

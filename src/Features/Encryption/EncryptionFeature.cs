@@ -11,7 +11,7 @@ public static class EncryptionFeature
     /// <summary>The feature's condition type in the NodeNetwork.</summary>
     public const string Condition = "Encrypted";
 
-    /// <summary>The admin route that takes <c>node</c> or <c>all</c>.</summary>
+    /// <summary>The admin route that rotates WireGuard keys. Its parameter is <c>node</c> or <c>all</c>.</summary>
     public const string RotatePath = "/v1/encryption/rotate";
 
     public static IContribution[] ForJournals() => [new EncryptionEvents(), EncryptionState.Empty, new EncryptionHistory(), new EncryptionMeshDetails()];

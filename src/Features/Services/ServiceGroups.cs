@@ -6,7 +6,7 @@ using Fabric.Ovs.OpenFlow;
 
 namespace Fabric.Services;
 
-/// <summary>The select groups that choose Services' endpoints: one for each frontend and traffic policy that is in use.</summary>
+/// <summary>The select groups that choose Services' endpoints: one for each frontend (Service port and IP family) and traffic policy in use.</summary>
 /// <remarks>Only the groups depend on a Service's endpoints, so an endpoint change modifies no flow, except with session affinity.</remarks>
 public static class ServiceGroups
 {

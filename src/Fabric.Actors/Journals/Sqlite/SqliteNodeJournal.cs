@@ -29,7 +29,7 @@ public sealed partial class SqliteNodeJournal : INodeJournal
     /// <summary>Why the last WAL checkpoint failed; null if it succeeded. No data is lost, but the WAL grows.</summary>
     public JournalException? CheckpointFailure => _writes?.CheckpointFailure;
 
-    /// <summary>Opens the journal for writing, and makes it if there is no file.</summary>
+    /// <summary>Opens the journal for writing, and creates the file if it is missing.</summary>
     /// <exception cref="JournalException">
     /// Not transient: the file is truncated, damaged, not a journal, or of a newer format, and the message says what was found. Set it aside with its
     /// <c>-wal</c> and <c>-shm</c> files before making a new one. Transient: the file can't be reached now.
@@ -44,7 +44,7 @@ public sealed partial class SqliteNodeJournal : INodeJournal
 
     /// <summary>Opens a journal that another process may be writing, or a copy of one (with its <c>-wal</c> file if there is one).</summary>
     /// <remarks>Appends, snapshots, deletions and <see cref="Follow"/> throw <see cref="InvalidOperationException"/>.</remarks>
-    /// <exception cref="JournalException">As in <see cref="Open"/>; a file that is not there is not made.</exception>
+    /// <exception cref="JournalException">As in <see cref="Open"/>; a missing file is not created.</exception>
     public static SqliteNodeJournal OpenReadOnly(string path)
     {
         var journal = new SqliteNodeJournal(Path.GetFullPath(path));

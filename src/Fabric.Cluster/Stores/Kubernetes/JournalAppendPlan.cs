@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace Fabric.Cluster;
 
-/// <summary>Plans an append: which commits stay in the journal's tail, and which move to segments.</summary>
+/// <summary>Plans an append: which commits stay in the Journal object (its tail), and which move to separate objects (segments).</summary>
 /// <param name="MergedSegments">How many of the newest segments are written again, together with the spilled commits.</param>
 /// <param name="Spilled">The commits that go to segments; empty if the tail has room.</param>
 /// <param name="Tail">The commits that the journal itself holds from now on.</param>
@@ -10,7 +10,7 @@ internal sealed record JournalAppendPlan(int MergedSegments, ImmutableArray<Stor
 {
     private const int CommitOverhead = 100;
 
-    /// <summary>Adds a commit to the tail (the commits in the Journal object itself), and spills any overflow to segments (separate objects).</summary>
+    /// <summary>Adds a commit to the tail, and spills any overflow to segments.</summary>
     public static JournalAppendPlan For(JournalSpec head, StoredCommit next, JournalSizes sizes)
     {
         var size = JournalRecords.StoredBytes(next);
@@ -63,7 +63,7 @@ internal sealed record JournalAppendPlan(int MergedSegments, ImmutableArray<Stor
         }
     }
 
-    /// <summary>The head after events up to a number were pruned.</summary>
+    /// <summary>The Journal object's spec after pruning the events up to a sequence number.</summary>
     public static JournalSpec Pruned(JournalSpec head, long through)
     {
         // A segment or commit stays as a whole if any of its events does.

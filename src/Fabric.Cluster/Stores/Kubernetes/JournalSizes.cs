@@ -2,7 +2,7 @@ using Fabric.Messages;
 
 namespace Fabric.Cluster;
 
-/// <summary>The size limits of a journal's tail and segments. Simulations use small values.</summary>
+/// <summary>The size limits of a Journal object's inline commits (tail) and overflow objects (segments). Simulations use small values.</summary>
 /// <param name="TailBytes">The maximum size of the commits in a Journal object. Every watcher receives all of them with each change.</param>
 /// <param name="KeptBytes">How much of a full tail is kept, so that a slightly lagging watcher need not read a segment.</param>
 /// <param name="SegmentBytes">A segment is rewritten with more commits until it reaches this size.</param>

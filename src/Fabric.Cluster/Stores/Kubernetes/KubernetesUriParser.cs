@@ -3,7 +3,7 @@ using Fabric.Kubernetes;
 
 namespace Fabric.Cluster;
 
-/// <summary>Reads <c>[?KEY=VALUE[&amp;KEY=VALUE…]]</c>. Values are percent-decoded (RFC 3986, section 2.1).</summary>
+/// <summary>Parses the cluster store URI <c>kubernetes:[?KEY=VALUE[&amp;KEY=VALUE…]]</c>. Values are percent-decoded (RFC 3986, section 2.1).</summary>
 internal static class KubernetesUriParser
 {
     private static readonly string[] Keys = ["namespace", "kubeconfig", "context"];

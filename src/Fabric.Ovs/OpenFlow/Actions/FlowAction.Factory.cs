@@ -88,7 +88,7 @@ public abstract partial record FlowAction
     /// <summary>Sends the packet to a group.</summary>
     public static FlowAction Group(uint id) => new GroupAction(id);
 
-    /// <summary>Makes the match one way to satisfy a clause, counted from 1, of a conjunction.</summary>
+    /// <summary>Makes the flow's match an alternative in one clause of a conjunctive match. Clauses count from 1.</summary>
     public static FlowAction Conjunction(uint id, int clause, int clauses) => new ConjunctionAction(id, clause, clauses);
 
     /// <summary>Applies a meter, which drops packets above its rate.</summary>

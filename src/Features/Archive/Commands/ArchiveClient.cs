@@ -5,7 +5,7 @@ using Fabric.Messages;
 
 namespace Fabric.Archive;
 
-/// <summary>Finds out whether the agents have a history server.</summary>
+/// <summary>Connects to the history server through an agent, if one is configured.</summary>
 internal sealed class ArchiveConnector : IArchiveConnector
 {
     public async Task<IHistoryArchive?> ConnectAsync(AgentClient agent, HistoryRange range, CancellationToken cancellationToken)

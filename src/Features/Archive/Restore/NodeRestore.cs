@@ -5,7 +5,7 @@ using Fabric.History;
 
 namespace Fabric.Archive;
 
-/// <summary>Rebuilds a node's files from its segments, so that commands can read them like the originals.</summary>
+/// <summary>Rebuilds a node's files from its segments (archived time slices of its history), so that commands can read them like the originals.</summary>
 /// <remarks>
 /// A journal can't be replayed across a gap, so each unbroken period gets a folder of its own. Flow records have no such limit, and are all in one file.
 /// </remarks>

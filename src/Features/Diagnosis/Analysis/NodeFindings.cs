@@ -40,7 +40,7 @@ internal sealed class NodeFindings(EvidenceSource source, IReadOnlyDictionary<No
         new(cause, reason, fault.Period) { Evidence = [$"{fault.Detail}."], Remedy = remedy };
 
     /// <summary>Extends a fault's period from the first attempt that it affected to the next successful one.</summary>
-    /// <returns>Null if packets passed all the time.</returns>
+    /// <returns>Null if attempts show that packets passed despite the fault.</returns>
     private static Finding? AlignWithAttempts(Finding finding, ClientRoute route)
     {
         var (period, leg) = (finding.Period, finding.Leg!);

@@ -24,7 +24,7 @@ internal sealed class ServiceRoutePlanner(EvidenceSource source, ConnectionQuery
         .Where(frontend => frontend.Kind != ServiceAddressKind.Cluster && frontend.Address.IsV6 == client.IsV6)
         .Select(frontend => (IpAddress?)frontend.Address).FirstOrDefault();
 
-    /// <summary>The named port; otherwise those that clients have used, or else all.</summary>
+    /// <summary>The ports to diagnose: the one in the query, else those that clients have used, else the Service's.</summary>
     public IEnumerable<(PacketProtocol Protocol, ushort Port)> PortsOf(List<Attempt> attempts)
     {
         var service = timeline.Versions[^1].Service;
@@ -89,7 +89,7 @@ internal sealed class ServiceRoutePlanner(EvidenceSource source, ConnectionQuery
         var policy = route.FrontendPacket is null ? service.InternalPolicy : isExternal ? service.ExternalPolicy : TrafficPolicy.Cluster;
         var familyEndpoints = timeline.Endpoints.Where(e => e.Address.IsV6 == route.Source.IsV6 && e.Period.Overlaps(period)).ToList();
         var portEndpoints = familyEndpoints.FindAll(e => isHeadless || (e.Port?.Name, e.Port?.Protocol) == (port!.Name, port.Protocol));
-        // The announcing node follows the endpoints, so only a node port or an in-cluster client pins the entry node.
+        // A LoadBalancer IP is announced by a node with endpoints, so only a node port or an in-cluster client pins the entry node.
         var isLocal = policy == TrafficPolicy.Local && !isHeadless && (IsNodePort || !isExternal);
         var serving = ServingEndpoints(portEndpoints.FindAll(e => !isLocal || OwnerOf(e)?.Name == route.EntryNode), period)
             .DistinctBy(e => (e.Address, e.Period)).ToList();

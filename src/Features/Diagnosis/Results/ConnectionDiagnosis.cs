@@ -188,7 +188,7 @@ internal sealed class ConnectionDiagnosis(EvidenceSource source, RoutePlan plan,
 
     private IEnumerable<string> Notes(DiagnosisStatus status)
     {
-        // Behind another node's node port, only the endpoint's node knows which one was chosen.
+        // Behind another node's node port, only the endpoint's node knows which endpoint was chosen.
         var idle = _activeRoutes.SelectMany(route => route.Legs).Where(leg => leg.Period.IsOpen
             && !_successes.Exists(a => a.Flow.Target.Address == leg.Address) && !leg.TargetAttempts.Exists(arrival => arrival.IsSuccess));
         if (status == DiagnosisStatus.Works && idle.Select(leg => $"{leg.Target}").ToList() is [_, ..] unused)

@@ -14,7 +14,7 @@ internal sealed class RestoredEvidence(RestoredNode node, DateTimeOffset? leftAt
         // Flow records are in one file already, and other nodes have the Services.
         if (result is not (PodList or NodeEvidence or ResolvedName))
             return result;
-        // A range may end before the node returned.
+        // The queried time range may end before the node rejoined.
         if (leftAt is not null && (isDeleted || leftAt >= node.Periods[^1].To) && !(leftAt > query.Until))
             result = CloseOpenPeriods(result, leftAt.Value);
         for (var i = node.Periods.Length - 2; i >= 0; i--)

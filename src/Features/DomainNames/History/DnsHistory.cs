@@ -51,6 +51,6 @@ public sealed class DnsHistory : FeatureJournal
 
     public override IStateSlice Apply(IStateSlice state, long sequenceNr, IEvent e) => ((DnsState)state).Apply((DnsAnswersChanged)e);
 
-    /// <summary>Zero, because <c>fabric verify</c> does not compare the addresses' flows.</summary>
+    /// <summary>Zero, because <c>fabric verify</c> does not compare the flows for resolved addresses.</summary>
     public override TimeSpan RecordingDelay(NodeState state) => TimeSpan.Zero;
 }

@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.Egress.Agent;
 
-/// <summary>An egress object as a node knows it.</summary>
+/// <summary>An EgressAddress object as a node knows it.</summary>
 /// <param name="Pods">The pods that it selects.</param>
 /// <param name="Since">If two objects select a pod, the older one wins.</param>
 public sealed record EgressObject(EgressPath Path, PodScope Pods, DateTimeOffset Since);

@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.Encryption;
 
-/// <summary>The property <c>encryption</c> of the node and of each peer in <c>mesh</c>. It is null on a node that does not use WireGuard.</summary>
+/// <summary>The property <c>encryption</c> of the node and of each peer in <c>fabric mesh</c>; null on a node that does not use WireGuard.</summary>
 public sealed class EncryptionMeshDetails : IMeshDetails
 {
     public static ResultProperty<NodeEncryption> NodeProperty => new("encryption", EncryptionResultJson.Default.NodeEncryption);

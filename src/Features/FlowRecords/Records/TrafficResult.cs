@@ -5,7 +5,7 @@ using Fabric.Messages;
 namespace Fabric.FlowRecords;
 
 /// <summary><c>/v1/traffic</c>: a node's flow records of a time range, one for each flow.</summary>
-/// <param name="Records">Denied and audited flows first, then the largest. They include flows that match the filter only after merging.</param>
+/// <param name="Records">Denied and audited flows first, then the largest. Some may match the filter only once merged with the peer node's record.</param>
 /// <param name="Omitted">The number of flows omitted because of the limit, whether they match the filter or not.</param>
 /// <param name="Denials">The minutes with denied connections, if the query asks for them.</param>
 public sealed record TrafficResult(

@@ -12,10 +12,10 @@ public static class TrafficFile
     /// <summary>The bucket widths of the sums, in seconds.</summary>
     internal const long Minute = 60, Hour = 3600;
 
-    /// <summary>In the table <c>note</c>, the kind of a minute's denied connections. The other kinds are losses.</summary>
+    /// <summary>The <c>kind</c> of the <c>note</c> rows that count a minute's denied connections. Other kinds describe unrecorded traffic.</summary>
     internal const int DenialsKind = 0;
 
-    /// <summary>"FABT".</summary>
+    /// <summary>SQLite's <c>application_id</c> for this file: "FABT" in ASCII.</summary>
     private const int ApplicationId = 0x4641_4254;
 
     private const int Format = 1;

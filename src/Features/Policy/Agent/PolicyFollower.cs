@@ -28,7 +28,7 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
 
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
 
-    /// <summary>How long a change waits for the members of the sets that it introduces.</summary>
+    /// <summary>How long a change waits for the members of its new peer sets (the addresses that selectors match).</summary>
     private static readonly TimeSpan MembersTimeout = TimeSpan.FromSeconds(1);
 
     /// <summary>

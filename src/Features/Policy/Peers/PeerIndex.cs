@@ -4,9 +4,9 @@ using Fabric.Messages;
 
 namespace Fabric.Policy;
 
-/// <summary>Indexes the cluster's pods, namespaces and nodes as peers of rules, and its Services. Used on one loop.</summary>
+/// <summary>Indexes the cluster's pods, namespaces, nodes and Services, to resolve policy selectors to sets of addresses. Not thread-safe.</summary>
 /// <remarks>
-/// A pod change touches only the followed sets that the pod enters, leaves or is in, which are found by label. A namespace change touches its pods in the
+/// A pod change touches only the subscribed sets that the pod enters, leaves or is in, which are found by label. A namespace change touches its pods in the
 /// sets that start or stop selecting the namespace. If several pods claim an address, it is indexed only for its owner.
 /// </remarks>
 public sealed class PeerIndex

@@ -7,7 +7,7 @@ using Microsoft.Extensions.Logging;
 namespace Fabric.VirtualIps.Agent;
 
 /// <summary>
-/// Detects when a node can no longer announce its addresses: another node whose host stops responding, or this node if its Open vSwitch is down or it is cut
+/// Detects when a node can't announce its virtual IPs: another node whose host stops responding, or this node if its Open vSwitch is down or it is cut
 /// off from the others.
 /// </summary>
 /// <remarks>

@@ -6,7 +6,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.VirtualIps.Agent;
 
-/// <summary>Keeps one protocol's announcements equal to the addresses that it selects for this node. A node that can't forward withdraws all.</summary>
+/// <summary>Announces the virtual IPs that one protocol's announcer selects for this node. A node that can't forward withdraws them all.</summary>
 /// <remarks>Lives on the event loop.</remarks>
 internal sealed class VirtualIpReconciler(
     NodeName self, IAddressAssignments assignments, IVirtualIpAnnouncer announcer, AddressWatch watch, TimeProvider time, ILogger<VirtualIpReconciler> log)

@@ -2,7 +2,7 @@ using System.Text.Json;
 
 namespace Fabric.VirtualIps;
 
-/// <summary>Which node announces each address, as known to one agent.</summary>
+/// <summary>Which node announces each virtual IP, as known to one agent.</summary>
 /// <param name="SequenceNr">The last event of the stream that the state includes.</param>
 /// <param name="State">Null in a response to an agent that is already up to date.</param>
 public sealed record KnownAssignments(long SequenceNr, AddressAssignments.State? State)

@@ -37,7 +37,7 @@ public sealed class ChainRoutes(Sysctl sysctl)
             {
                 foreach (var (name, config) in present)
                 {
-                    // The default value for an unmodified interface.
+                    // An interface that does not forward for a chain is reset to the namespace's default.
                     var defaultValue = sysctl.Read("net/ipv4/conf/default/forwarding");
                     sysctl.Set($"net/ipv4/conf/{name}/forwarding", config.Forwards ? "1" : defaultValue);
                 }

@@ -48,7 +48,7 @@ internal sealed class OvsPlugin(
         if (location is null)
             return (null, refusal);
         await PruneStalePortsAsync(location.Port.Database, cancellationToken);
-        // There is no interface to assign an address to. The userspace driver of the virtual function must know its address.
+        // A virtual function with a userspace driver has no kernel interface to assign an address to, so skip IPAM.
         if (location.Port.Function is { NetDevice: null })
             ipam = null;
         // A retry during the first attempt's IPAM call waits for that attempt, and then finds the pod attached.
@@ -235,7 +235,7 @@ internal sealed class OvsPlugin(
         }
     }
 
-    /// <summary>The state of an attachment whose virtual function is being returned; null if it is not.</summary>
+    /// <summary>The state of an attachment whose virtual function is being returned to the host; null if it is not.</summary>
     private PortState? FindDetachingPort(CniRequest request) =>
         projection.State.Ports.GetValueOrDefault(request.Attachment!.Value) is { Stage: PortStage.Unplumbing, Request.UserBridge.Function: not null } port
             ? port

@@ -7,7 +7,7 @@ using Fabric.Ovs.Ovsdb.OpenVSwitch;
 
 namespace Fabric.Compatibility.Agent;
 
-/// <summary>Compares the desired ports with the rows of a database, and builds a transaction that corrects the differences.</summary>
+/// <summary>Compares the desired ports on user-managed bridges with their OVSDB rows, and builds a transaction that corrects the differences.</summary>
 internal sealed class UserPortComparison(OpenVSwitchView view, NodeName node)
 {
     public OvsdbTransaction Transaction { get; private set; } = OvsdbTransaction.Empty;
@@ -57,7 +57,7 @@ internal sealed class UserPortComparison(OpenVSwitchView view, NodeName node)
             findings.Add($"its port had {UserPortVlans.Format(port.Vlans)} instead of {UserPortVlans.Format(vlans)}");
             Transaction = Transaction.With(new OvsdbOperation.Update("Port", [OvsdbCondition.Row(port.Uuid)], vlans.ToRow()));
         }
-        // Another version may have written the record, so only a missing record counts as a difference.
+        // Another version may have written the record (the attachment as JSON), so only a missing record counts as a difference.
         var ids = port.ExternalIds.ContainsKey(ExternalIds.Record) ? PortIds(desired) : PortIds(desired).Add(ExternalIds.Record, desired.Record());
         CompareIds("Port", port.Uuid, port.ExternalIds, ids, findings);
     }

@@ -22,6 +22,7 @@ internal sealed class AnswerTable(int maxNames, int maxAddresses, Action<DnsAnsw
     private readonly SortedSet<Entry> _byDeadline = new(Comparer<Entry>.Create((one, other) => (one.Due, one.Number).CompareTo((other.Due, other.Number))));
     private long _lastNumber;
 
+    /// <summary>The eviction order: the first rank is evicted first.</summary>
     private enum Rank
     {
         /// <summary>Untrusted, or expired and without a connection.</summary>
@@ -29,10 +30,12 @@ internal sealed class AnswerTable(int maxNames, int maxAddresses, Action<DnsAnsw
 
         /// <summary>Expired, and may have a connection.</summary>
         Unconfirmed,
+        /// <summary>Valid, but no policy rule matches its names.</summary>
         Unmatched,
 
         /// <summary>Expired, and had a connection in the last conntrack dump.</summary>
         Connected,
+        /// <summary>Valid, and a policy rule matches one of its names.</summary>
         Allowed,
     }
 
@@ -66,7 +69,7 @@ internal sealed class AnswerTable(int maxNames, int maxAddresses, Action<DnsAnsw
 
     public IEnumerable<DnsAnswer> Find(IpAddress address) => _byAddress.GetValueOrDefault(address)?.Select(entry => entry.Answer) ?? [];
 
-    /// <summary>The clauses that an address is in, once for each of its names.</summary>
+    /// <summary>The clauses of the domain name rules that match an address, once for each of its names.</summary>
     public IEnumerable<DomainClause> ClausesOf(IpAddress address, DnsAnswerStatus status) =>
         _byAddress.GetValueOrDefault(address)?.Where(entry => entry.Answer.Status == status).SelectMany(entry => entry.Clauses) ?? [];
 

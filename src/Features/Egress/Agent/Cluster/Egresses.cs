@@ -26,14 +26,14 @@ public sealed class Egresses : IReplicatedEntity<Egresses.State>
         {
         }
 
-        /// <summary>Assigns a number to an object, and records which pods it selects.</summary>
+        /// <summary>Assigns a number to an EgressAddress, and records which pods it selects.</summary>
         /// <param name="Pods">See <see cref="EgressEvent.EgressSet"/>.</param>
-        /// <param name="UsedVnis">The VNIs of networks, whose packets would be mistaken for an object's.</param>
+        /// <param name="UsedVnis">The networks' VNIs. The number is sent as a tunnel key, which must differ from all of them.</param>
         public sealed record Set(string Name, string Uid, string Pods, ImmutableArray<Vni> UsedVnis) : Command;
 
         public sealed record Remove(string Uid, string Reason) : Command;
 
-        /// <summary>Ends quarantines that have expired by the caller's clock, unless the numbers have been assigned since.</summary>
+        /// <summary>Makes released numbers reusable whose quarantine has expired by the caller's clock, unless they were assigned since.</summary>
         public sealed record EndQuarantine(ImmutableSortedDictionary<EgressNumber, NumberQuarantine> Expired) : Command;
     }
 
@@ -47,10 +47,10 @@ public sealed class Egresses : IReplicatedEntity<Egresses.State>
         public sealed record Done : Reply;
     }
 
-    /// <param name="Name">The object that had the number last.</param>
+    /// <param name="Name">The EgressAddress that had the number last.</param>
     public sealed record NumberQuarantine(string Name, DateTimeOffset Since);
 
-    /// <param name="Objects">No two have the same uid.</param>
+    /// <param name="Objects">The EgressAddresses by number. No two have the same uid.</param>
     public sealed record State(
         ImmutableSortedDictionary<EgressNumber, EgressEvent.EgressSet> Objects,
         [property: JsonPropertyName("resting")] ImmutableSortedDictionary<EgressNumber, NumberQuarantine> Quarantined)

@@ -10,7 +10,7 @@ using static Fabric.Encryption.ClusterKeyEvent;
 namespace Fabric.Encryption.Agent;
 
 /// <summary>The nodes' public WireGuard keys. No key belongs to two nodes.</summary>
-/// <remarks>Each node publishes its own. The leader withdraws those of removed nodes, and decides when the pods' MTU changes.</remarks>
+/// <remarks>Each node publishes its own. The leader withdraws those of removed nodes, and decides when the pods' MTU allows for WireGuard's overhead.</remarks>
 public sealed class ClusterKeys : IReplicatedEntity<ClusterKeys.State>
 {
     public const string PersistenceKind = "encryption";

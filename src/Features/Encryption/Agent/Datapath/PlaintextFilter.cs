@@ -39,7 +39,7 @@ internal sealed partial class PlaintextFilter(WireGuardSettings settings)
             .Sum(counter => long.Parse(counter.Groups["packets"].ValueSpan, CultureInfo.InvariantCulture));
     }
 
-    /// <summary>The nft commands that add addresses to the guarded ones, or delete them.</summary>
+    /// <summary>The nft commands that add or delete VTEPs in the sets of peers whose tunnel packets must use WireGuard.</summary>
     public static string RenderElements(string verb, IEnumerable<IpAddress> vteps) => string.Concat(vteps.Order().GroupBy(vtep => vtep.IsV6)
         .Select(family => $"{verb} element {EncryptionTable.Name} {SetOf(family.Key)} {{ {string.Join(", ", family)} }}\n"));
 

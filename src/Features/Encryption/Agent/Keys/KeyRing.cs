@@ -7,7 +7,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.Encryption.Agent;
 
-/// <summary>Creates this node's keys, and deletes each when no peer uses it any more.</summary>
+/// <summary>Creates this node's WireGuard keys, and deletes each when no peer uses it any more.</summary>
 /// <remarks>
 /// Handshakes show whether a key is in use: the kernel repeats them even while the peer's agent is down. So such a peer is not cut off, and a dead peer delays
 /// nothing. Lives on the event loop.
@@ -20,7 +20,7 @@ internal sealed class KeyRing(
     private long? _obsoleteSince;
     private long _failedAt;
 
-    /// <summary>The newest is last.</summary>
+    /// <summary>This node's keys, oldest first.</summary>
     public ImmutableArray<OwnKey> Keys { get; private set; } = [];
 
     /// <summary>Why a key could not be created or deleted; null if nothing failed.</summary>

@@ -3,7 +3,7 @@ using Fabric.Entities;
 
 namespace Fabric.FlowRecords.Agent;
 
-/// <summary>The flow priorities of flow records, by table.</summary>
+/// <summary>The OpenFlow priorities that the flow records feature uses, by table.</summary>
 internal static class FlowRecordPriority
 {
     public static class Commit

@@ -10,7 +10,7 @@ using Fabric.Messages;
 
 namespace Fabric.IpPools.Agent;
 
-/// <summary>Journals the cluster's pools and routes, from which this node's flows follow. Lives on the event loop.</summary>
+/// <summary>Journals the cluster's PodIPPools and their routes, from which this node's flows are derived. Lives on the event loop.</summary>
 internal sealed class RouteRecorder(
     AllocationFollower cluster, NodeProjection projection, IEntityHost host, LocalBlocks blocks, KnownNamespaces namespaces, TimeProvider time)
     : IAgentPart

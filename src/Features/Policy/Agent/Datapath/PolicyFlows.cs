@@ -49,7 +49,7 @@ internal static class PolicyFlows
         from v6 in (bool[])[false, true]
         select Clause(PolicyOwner.Of(ports), rule, position, PolicyMatches.LaterFragments(v6), rule.Peers is null ? 2 : 3);
 
-    /// <summary>The peer clause for connections that a domain name has accepted before. The clauses for new ones come from DNS answers.</summary>
+    /// <summary>The peer clause for existing connections that a domain name rule has allowed. The clauses for new ones come from DNS answers.</summary>
     internal static PolicyFlowPart DomainClause(PolicyRule rule, RulePosition position) =>
         Clause(PolicyOwner.Domains, rule, position, Match.Any.Reg(ConntrackLayout.EgressRule, rule.DomainLabel), 2);
 
@@ -222,7 +222,7 @@ internal static class PolicyFlows
 
 /// <summary>A rule's part in a flow.</summary>
 /// <param name="Owner">The flow's owner in the plan, the same for all parts of a flow.</param>
-/// <param name="Rule">0: none.</param>
+/// <param name="Rule">The rule's id; 0 if the part belongs to no rule.</param>
 /// <param name="Actions">A conjunction, or the actions for the packet.</param>
 internal readonly record struct PolicyFlowPart(PersistenceId Owner, FlowKey Key, uint Rule, ActionList Actions)
 {
@@ -233,9 +233,9 @@ internal readonly record struct PolicyFlowPart(PersistenceId Owner, FlowKey Key,
 }
 
 /// <summary>
-/// The owners of policy flows in the plan. Plans are compared owner by owner, so there must be few owners, and a change must touch few flows.
+/// The keys that group policy flows in the plan (the desired flows). Plans are compared by owner, so owners must be few, and a change must touch few flows.
 /// </summary>
-/// <remarks>This kind sorts after the kind of ports, so a change that adds a pod names the pod first.</remarks>
+/// <remarks>These ids sort after those of pod ports, so a flow change that adds a pod names the pod first.</remarks>
 public static class PolicyOwner
 {
     public const string Kind = "rule";

@@ -27,7 +27,7 @@ public static class OversizeFlows
             new CheckPacketLargerAction((ushort)Math.Min(ushort.MaxValue, tunnelMtuBytes + EthernetHeaderBytes), RoutingLayout.Oversize),
             FlowAction.Resubmit((byte)RoutingLayout.TunnelMtuTable));
         yield return ToHost(RoutingPriority.TunnelMtu.Oversize, Match.Any.Reg(RoutingLayout.Oversize, 1));
-        // This datapath checks each fragment by itself, and the host can't reassemble a datagram without its short last one.
+        // The userspace datapath checks each fragment separately. Send all to the host, which needs the short last fragment too for reassembly.
         foreach (var isV6 in network.IsUserspace ? gateway.PodCidrs.Select(cidr => cidr.IsV6).Distinct().Order().ToArray() : [])
             yield return ToHost(RoutingPriority.TunnelMtu.Fragment, Family(isV6).IpFrag(IpFragment.Yes));
         yield return Flow(cookie, RoutingLayout.TunnelMtuTable, FlowPriority.Default, Match.Any, FlowAction.Output(RegisterLayout.OutPort));

@@ -10,7 +10,7 @@ internal sealed class ServiceEntry(string ns, string name)
 
     public string Name => name;
 
-    /// <summary>Null: it is not known, or nodes do not serve it.</summary>
+    /// <summary>Null if the Service is unknown, or is not one that nodes proxy.</summary>
     public ServiceDefinition? Definition { get; set; }
 
     /// <summary>Sorted by EndpointSlice name, so that equal input gives equal output.</summary>
@@ -35,7 +35,7 @@ internal sealed class ServiceEntry(string ns, string name)
                 .Select(a => ServiceClaim.ForNodePort(a.Address.IsV6, port.Protocol, port.NodePort)))
         select claim;
 
-    /// <summary>The frontends by which a node serves it, with the id 0.</summary>
+    /// <summary>Builds the Service's frontends. Their ids are 0 until the caller assigns them.</summary>
     public IEnumerable<ServiceFrontend> Frontends(ServiceClaims claims) => Definition is not { } spec ? [] :
         from address in spec.Addresses
         where address.Kind == ServiceAddressKind.Cluster

@@ -7,7 +7,7 @@ namespace Fabric.VirtualIps.Agent;
 /// Decides which nodes probe each other. Each node is probed by the next two nodes in name order, so that the work per node does not grow with the
 /// cluster.
 /// </summary>
-/// <remarks>Nodes without addresses are probed too. Otherwise a dead one would count as a prober, and be assigned addresses.</remarks>
+/// <remarks>Nodes without virtual IPs are probed too. Otherwise a dead one would count as a prober, and be assigned virtual IPs.</remarks>
 public static class ProbeRing
 {
     private const int ProbersPerNode = 2;
