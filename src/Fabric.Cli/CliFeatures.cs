@@ -18,7 +18,7 @@ namespace Fabric.Cli;
 /// <summary>The features of the command line and the web UI.</summary>
 public static class CliFeatures
 {
-    /// <summary>A feature is listed after its dependencies. Services come after virtual IPs, which forward to them.</summary>
+    /// <summary>A feature is listed after its dependencies. Services come after virtual IPs, because traffic to a virtual IP goes on to a Service.</summary>
     public static void Install() => InstalledFeatures.Install(
     [
         PolicyFeature.ForCommandLine(),

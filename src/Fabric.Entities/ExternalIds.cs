@@ -1,6 +1,6 @@
 namespace Fabric.Entities;
 
-/// <summary>Keys of external_ids that mark Fabric's own rows. Ownership is read from them, never from names.</summary>
+/// <summary>Keys of OVSDB external_ids that mark Fabric's own rows. Ownership is read from them, never from names.</summary>
 public static class ExternalIds
 {
     /// <summary>The bridge whose agent made the row.</summary>
@@ -21,7 +21,7 @@ public static class ExternalIds
     /// <summary>The node whose agent made a port or a mirror on a bridge that is not Fabric's. These have no <see cref="Owner"/>.</summary>
     public const string Node = "fabric.cni.dev/node";
 
-    /// <summary>On the root row: <c>flow-restore-wait</c> was set for Fabric's bridge, and the agent is to clear it.</summary>
+    /// <summary>On the row of the Open_vSwitch table: <c>flow-restore-wait</c> was set for Fabric's bridge, and the agent is to clear it.</summary>
     public const string FlowRestoreWait = "fabric.cni.dev/flow-restore-wait";
 
     public const string PodNamespace = "fabric.cni.dev/pod-namespace";

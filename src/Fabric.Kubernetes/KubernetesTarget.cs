@@ -13,7 +13,7 @@ public sealed record KubernetesTarget(string Namespace = KubernetesTarget.Defaul
     /// <summary>Returns the API server addresses to fail over to when the configured one does not respond; null if there are none.</summary>
     public Func<CancellationToken, Task<ImmutableArray<IPEndPoint>>>? Servers { get; init; }
 
-    /// <summary>Null: each client has a connection of its own.</summary>
+    /// <summary>The API connections that clients share; null if each client opens its own.</summary>
     public SharedApiConnections? Connections { get; init; }
 
     /// <summary>Formats the value for <c>--cluster-store</c>.</summary>

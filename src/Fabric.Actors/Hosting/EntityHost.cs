@@ -67,13 +67,13 @@ public sealed partial class EntityHost : IEntityHost, IDisposable
 
     public ActorSystem System { get; }
 
-    /// <summary>Carries out driver calls. Set once, before the first command.</summary>
+    /// <summary>Runs the entities' calls to the kernel and Open vSwitch. Set once, before the first command.</summary>
     public IDriver? Driver { get; set; }
 
     /// <summary>How often entities have failed and recovered since the host was made.</summary>
     public int Restarts { get; private set; }
 
-    /// <summary>The active and the failed entities, sorted by id, followed by those of the secondary hosts.</summary>
+    /// <summary>The active and the failed entities, sorted by id, followed by those of the secondary hosts, which serve other journals.</summary>
     public ImmutableArray<EntityStatus> Entities() =>
     [
         .. _slots.Values.Select(s => new EntityStatus(

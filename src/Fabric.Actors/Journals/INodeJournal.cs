@@ -50,7 +50,7 @@ public interface INodeJournal : IJournal
 
     /// <summary>
     /// Deletes what is older than the retention allows, never beyond <paramref name="snapshotOrdering"/> and never an event that a
-    /// stream's newest snapshot does not cover. Heads and the newest snapshots always stay.
+    /// stream's newest snapshot does not cover. Each stream's head (its last sequence number) and newest snapshot always stay.
     /// </summary>
     /// <param name="snapshotOrdering">The journal position of the latest stored snapshot of the node's state.</param>
     /// <param name="liveTexts">

@@ -10,8 +10,8 @@ namespace Fabric.Agent.Cluster;
 
 /// <summary>Maintains this node's lease in the cluster store, and runs the cluster singletons while the node is the leader.</summary>
 /// <param name="host">This node's entities. The actors of the cluster's entities run in the same host.</param>
-/// <param name="raiseIncarnation">Stores a higher incarnation.</param>
-/// <param name="tryLeave">Called at shutdown. Tries to release the node's blocks, and returns whether the node leaves permanently.</param>
+/// <param name="raiseIncarnation">Stores a higher incarnation, the counter that grows with each start or rejoin of the agent.</param>
+/// <param name="tryLeave">Called at shutdown. Tries to release the node's address blocks, and returns whether the node leaves permanently.</param>
 /// <param name="kubernetes">Null outside Kubernetes.</param>
 /// <param name="placement">The Akka cluster's choice of node for the singletons; null without remoting.</param>
 public sealed class ClusterParticipant(IClusterStore store, NodeParameters node, EntityHost host, long incarnation, Action<long> raiseIncarnation,

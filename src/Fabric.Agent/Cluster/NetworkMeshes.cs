@@ -19,7 +19,7 @@ public sealed class NetworkMeshes(NodeParameters node, IEntityHost host, NodePro
     private Exception? _failure;
     private object? _lastNetworks;
 
-    /// <summary>Why this version can't read some meshes further.</summary>
+    /// <summary>For each mesh whose event stream this version can't read any further, the reason.</summary>
     public IEnumerable<string> StallReasons => _running.Values.Select(r => r.Follower.StallReason).OfType<string>();
 
     /// <summary>Whether <see cref="MeshFollower.IsApplied"/> is true for every virtual network whose pods this node's pods reach.</summary>

@@ -2,7 +2,7 @@ using Fabric.Actors;
 
 namespace Fabric.Agent.Cluster;
 
-/// <summary>Limits how long an ADD waits for the cluster store.</summary>
+/// <summary>Limits how long a CNI ADD waits for the cluster store.</summary>
 public static class StoreRequest
 {
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(8);

@@ -16,7 +16,7 @@ public sealed class CniListener(
     Socket listener, EventLoopInvoker loop, CniHandler handle, Func<CorrelationId> newCorrelation, TimeProvider time,
     ICniObserver observer)
 {
-    /// <summary>The limit for calls in flight. Any further call fails at once with error 11.</summary>
+    /// <summary>The limit for calls in flight. Any further call fails at once with CNI error 11 (try again later).</summary>
     public const int MaxInFlight = 256;
 
     /// <summary>Receives the outcomes of pods' calls; null if they are not needed.</summary>

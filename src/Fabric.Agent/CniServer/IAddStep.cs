@@ -11,7 +11,7 @@ public interface IAddStep
     /// <summary>Runs for each interface, before its IPAM plugin runs and before its attachment is journalled. An error refuses the ADD.</summary>
     ValueTask<CniError?> PrepareAsync(CniRequest request, CancellationToken cancellationToken) => default;
 
-    /// <summary>Called for each interface on Fabric's bridge once it forwards.</summary>
+    /// <summary>Called for each pod interface on Fabric's bridge, once its port forwards traffic.</summary>
     void OnAttached(CniRequest request)
     {
     }

@@ -8,7 +8,7 @@ namespace Fabric.Agent.CniServer;
 /// <summary>Sends commands for a CNI call to the entity that manages the pod's bridge port.</summary>
 public static class PortRequests
 {
-    /// <summary>The runtime gives up after a few minutes; an attachment has its own, shorter deadline.</summary>
+    /// <summary>Slightly longer than the entity's own deadline for attaching a pod. The container runtime gives up only after minutes.</summary>
     public static readonly TimeSpan Timeout = Port.AttachTimeout + TimeSpan.FromSeconds(5);
 
     /// <summary>Sends a command to the entity of the request's attachment, with the request as the cause.</summary>

@@ -19,7 +19,7 @@ public sealed record PodAnnotations(string? Addresses, string? Mac, string? Netw
     public const string PrimaryInterface = "eth0";
 
     /// <summary>
-    /// The type in network attachment definitions of ovn4nfv. Where another plugin provides eth0, Multus calls this one to create all other interfaces.
+    /// The CNI type in ovn4nfv's network attachment definitions. If another plugin provides eth0, Multus calls this type to create all other interfaces.
     /// </summary>
     public const string SecondaryType = "ovn4nfvk8s-cni";
 
@@ -51,7 +51,7 @@ public sealed record PodAnnotations(string? Addresses, string? Mac, string? Netw
     }
 }
 
-/// <summary>The annotations that a configuration was completed with.</summary>
+/// <summary>Which of a pod's annotations were merged into its CNI configuration.</summary>
 [Flags]
 public enum AppliedAnnotations
 {

@@ -29,7 +29,7 @@ public sealed class PodMtu(NodeOptions options, ImmutableArray<IpAddress> vteps)
     /// <summary>The largest pod packet that fits a path with the tunnel's encapsulation only.</summary>
     public int TunnelMtu(int pathMtuBytes) => pathMtuBytes - OverlayBytes;
 
-    /// <summary>The same with the outer encapsulation too, if there is one.</summary>
+    /// <summary>The largest pod packet that fits a path with both the tunnel's encapsulation and the outer one, if any.</summary>
     public int EffectiveMtu(int pathMtuBytes) => TunnelMtu(options.OuterEncapsulation?.MaxPayloadBytes(pathMtuBytes, vteps) ?? pathMtuBytes);
 
     /// <summary>The size of a pod's packet after the tunnel's encapsulation.</summary>

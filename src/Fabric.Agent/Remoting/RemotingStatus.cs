@@ -5,7 +5,9 @@ using Fabric.Remoting;
 namespace Fabric.Agent.Remoting;
 
 /// <summary>This agent's status in the Akka cluster, and the members that it sees.</summary>
-/// <param name="MemberSlot">The agent's member slot; null if all slots are taken or it has not joined yet.</param>
+/// <param name="MemberSlot">
+/// The agent's member slot, one of the leases that limit the cluster's size; null if all slots are taken or it has not joined yet.
+/// </param>
 /// <param name="IsUp">Whether it is a member.</param>
 /// <param name="Fault">Why it has no contact with other agents, and the remedy.</param>
 /// <param name="Members">Sorted by node name; empty for an agent that is not a member.</param>

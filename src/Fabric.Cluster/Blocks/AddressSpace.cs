@@ -11,7 +11,7 @@ public sealed record BlockRelease(DateTimeOffset Since, string Uid);
 /// <summary>Decides which blocks and single addresses of some subnets are free, for all entities that assign them to nodes.</summary>
 /// <param name="owners">The assigned blocks.</param>
 /// <param name="quarantined">Released blocks, and released addresses as /32 or /128 blocks.</param>
-/// <param name="claimed">The addresses that are assigned singly.</param>
+/// <param name="claimed">The addresses that are assigned individually, not as part of a block.</param>
 public sealed class AddressSpace(ImmutableArray<NetworkSubnet> subnets, IEnumerable<(Cidr Block, NodeName Node)> owners,
     ImmutableSortedDictionary<Cidr, BlockRelease> quarantined, IEnumerable<IpAddress> claimed)
 {

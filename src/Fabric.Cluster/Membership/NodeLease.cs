@@ -26,7 +26,7 @@ public sealed class NodeLease(
     // The incarnation of a write with unknown outcome. It must not be reused: other nodes may have seen it, even if the lease is gone now.
     private long _unconfirmedIncarnation;
 
-    /// <summary>Decides when a long lease may be used. If null, the lease is always short.</summary>
+    /// <summary>Decides when the lease may have a long duration, which reduces the load on the store. If null, it is always short.</summary>
     public ReachableAgents? Reachability { get; init; }
 
     /// <summary>

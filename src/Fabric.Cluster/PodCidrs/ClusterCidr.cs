@@ -19,8 +19,8 @@ public sealed record ClusterCidr(Cidr Cidr, int NodePrefixLength) : IComparable<
             return $"cluster CIDR {Cidr}: the prefix length for each node must be {Cidr.PrefixLength} to {maxPrefixLength}, not {NodePrefixLength}";
         if (NodePrefixLength - Cidr.PrefixLength > MaxSplitBits)
         {
-            return $"cluster CIDR {Cidr} cut into /{NodePrefixLength} gives 2^{NodePrefixLength - Cidr.PrefixLength} blocks; "
-                + $"at most 2^{MaxSplitBits}";
+            return $"cluster CIDR {Cidr} split into /{NodePrefixLength} gives 2^{NodePrefixLength - Cidr.PrefixLength} blocks; "
+                + $"at most 2^{MaxSplitBits} are allowed";
         }
         return null;
     }

@@ -67,7 +67,7 @@ public sealed class ClusterReplicas(IClusterStore store, ICheckpointStore checkp
             var isStandby = !isLeader();
             if (isStandby && !(isLeaderFailing() && Rank < StandbyAuditors))
                 continue;
-            // Read whole streams after a membership change: a new node needs all their parts, and has no replica to rebuild them from.
+            // Read whole streams after a membership change: a new node needs their snapshots and events, and has no replica to rebuild them from.
             var readsAll = isStandby || round % AuditsPerFullRead == 0 || !ReferenceEquals(audited, Members?.State);
             audited = Members?.State;
             foreach (var replica in _replicas.Values)

@@ -2,7 +2,9 @@ using Fabric.Actors;
 
 namespace Fabric.Cluster;
 
-/// <summary>Finds deleted segments, commits and snapshots. No watch reports them, and only a starting agent needs to read them.</summary>
+/// <summary>
+/// Detects that a stream's events or snapshot are missing from the cluster store. No watch reports that, and only a starting agent reads them.
+/// </summary>
 internal static class StreamAudit
 {
     /// <exception cref="JournalException">The store is unavailable.</exception>

@@ -10,6 +10,6 @@ public sealed class StreamGapException(PersistenceId stream, long requestedSeque
 
     public long RequestedSequenceNr { get; } = requestedSequenceNr;
 
-    /// <summary>The oldest event that can be read, or the number after the head's if there is none.</summary>
+    /// <summary>The oldest event that can be read, or the stream's next sequence number if there is none.</summary>
     public long NextSequenceNr { get; } = nextSequenceNr;
 }

@@ -8,7 +8,7 @@ namespace Fabric.Datapath.Drivers;
 
 /// <summary>The kernel datapath's connections, which are in the host's conntrack table.</summary>
 /// <remarks>
-/// Not flushed through Open vSwitch. It would copy the whole table into its main thread for each filter, where ADDs wait meanwhile, and version 3.1 stops
+/// Not flushed through Open vSwitch. It would copy the whole table into its main thread for each filter, which delays CNI ADDs, and version 3.1 stops
 /// at the first SCTP entry.
 /// </remarks>
 /// <param name="onFailure">Receives the reason if the kernel refuses; the entries then time out.</param>

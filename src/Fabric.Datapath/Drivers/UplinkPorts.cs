@@ -12,7 +12,7 @@ namespace Fabric.Datapath.Drivers;
 /// <param name="bridge">Fabric's own bridge.</param>
 public sealed class UplinkPorts(Func<OpenVSwitchDatabase?> database, string bridge)
 {
-    /// <summary>The first number after those of the bridge's own ports.</summary>
+    /// <summary>The first OpenFlow port number after those of the bridge's own ports.</summary>
     private const int FirstOfPort = 3;
 
     /// <summary>The existing uplinks and their port numbers.</summary>
@@ -63,7 +63,7 @@ public sealed class UplinkPorts(Func<OpenVSwitchDatabase?> database, string brid
     }
 
     /// <summary>Makes the interface a port of the bridge.</summary>
-    /// <param name="reservedPorts">Numbers that flows still refer to.</param>
+    /// <param name="reservedPorts">OpenFlow port numbers that flows still refer to.</param>
     /// <exception cref="SwitchException">Open vSwitch rejected the change or is unavailable.</exception>
     public async Task AddAsync(InterfaceName name, IEnumerable<OfPort> reservedPorts, CancellationToken cancellationToken)
     {

@@ -14,18 +14,18 @@ public static class RegisterLayout
     public static Subfield SourceHighBits { get; } = OxmField.Registers[0][1, 3];
 
     /// <summary>
-    /// reg0[4]: the node itself is the sender. Its packets come from the gateway port, with address 2 of the pod CIDR as source. Both are needed: the
+    /// reg0[4]: the node itself is the sender. Its packets come from the gateway port, with the pod CIDR's base address + 2 as source. Both are needed: the
     /// gateway port also carries kube-proxy's traffic, and an address can be forged.
     /// </summary>
     public static Subfield FromNode { get; } = OxmField.Registers[0][4, 4];
 
-    /// <summary>reg0[0..4]: <see cref="Source"/> and <see cref="FromNode"/>, which Classifier writes at once.</summary>
+    /// <summary>reg0[0..4]: <see cref="Source"/> and <see cref="FromNode"/>, which the Classifier table writes together.</summary>
     public static Subfield SourceAndNode { get; } = OxmField.Registers[0][0, 4];
 
     /// <summary>reg0[5]: the bridge has applied DNAT to the packet.</summary>
     public static Subfield Translated { get; } = OxmField.Registers[0][5, 5];
 
-    /// <summary>reg1: the OpenFlow port that Output sends to; 0 until Forward sets it.</summary>
+    /// <summary>reg1: the OpenFlow port that the Output table sends to; 0 until the Forward table sets it.</summary>
     public static Subfield OutPort { get; } = OxmField.Registers[CoreRegisters.OutPort].All;
 
     /// <summary>reg2: the network, by its VNI; the same number on every node.</summary>
@@ -34,7 +34,7 @@ public static class RegisterLayout
     /// <summary>reg3[0..15]: the network's conntrack zone on this node; never 0, the host's own zone.</summary>
     public static Subfield Zone { get; } = OxmField.Registers[CoreRegisters.Zone][0, 15];
 
-    /// <summary>reg4: holds one address while ArpNdResponder exchanges sender and target.</summary>
+    /// <summary>reg4: holds one address while the ArpNdResponder table swaps sender and target.</summary>
     public static Subfield Scratch { get; } = OxmField.Registers[4].All;
 
     /// <summary>reg5: the number of the ingress rule that accepted the packet; 0 if no rule was needed.</summary>
@@ -60,7 +60,7 @@ public static class RegisterLayout
 /// </summary>
 public enum PacketSource : byte
 {
-    /// <summary>From a member of the mesh, its inner source checked against that member's CIDRs.</summary>
+    /// <summary>From another node, through the tunnel. The inner source address was checked against that node's CIDRs.</summary>
     Tunnel = 1,
 
     /// <summary>From the host, by the gateway port: its own packets and those it forwards.</summary>

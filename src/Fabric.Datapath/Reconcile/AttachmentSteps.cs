@@ -107,7 +107,7 @@ public sealed class AttachmentSteps(
     private void Tell(DriverRequest request, ICommand command) => host.Tell(request.From, command, request.Correlation, request.Causation);
 }
 
-/// <summary>Carries out the driver calls for one kind of port.</summary>
+/// <summary>Runs the kernel and Open vSwitch operations for one kind of port.</summary>
 public interface IPortDriver : IDriver
 {
     bool CanHandle(IDriverCall call);

@@ -5,14 +5,14 @@ using Fabric.Ovs.OpenFlow;
 
 namespace Fabric.Datapath.Reconcile;
 
-/// <summary>Sends a change as one bundle. If Open vSwitch refuses that, it finds the parts that are refused, and sends all others.</summary>
+/// <summary>Sends flow and group changes as one OpenFlow bundle. If Open vSwitch refuses it, finds the refused parts and sends the rest.</summary>
 /// <remarks>
 /// Open vSwitch reports only the first refused message. Bisection finds k refused parts among n with O(k log n) bundles, and sends each part O(log n)
 /// times.
 /// </remarks>
 internal sealed class FlowSender(ISwitch ovs, FlowPlan planner)
 {
-    /// <param name="plan">Names the owners of the added flows.</param>
+    /// <param name="plan">The desired flows by owner: the port, peer or other entity that they belong to.</param>
     /// <returns>The refused parts. The flows of the pods that they block are not installed either. All removals have taken effect.</returns>
     /// <exception cref="SwitchException">The session failed, and it is not known what took effect.</exception>
     public async Task<ImmutableArray<RefusedPart>> SendAsync(

@@ -11,7 +11,7 @@ namespace Fabric.Datapath.Reconcile;
 /// that have moved.
 /// </summary>
 /// <typeparam name="TPath">The flow source's own input for a peer. If it changes, all of that peer's flows are recomputed.</typeparam>
-/// <param name="source">Distinguishes the flow sources.</param>
+/// <param name="source">The name of the flow source: the component that these flows are planned for.</param>
 public sealed class PrefixPlan<TPath>(string source, Func<Peer, TPath, Cidr, IEnumerable<Flow>> flowsOf)
     where TPath : struct, IEquatable<TPath>
 {

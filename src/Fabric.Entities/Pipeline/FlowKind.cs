@@ -1,7 +1,7 @@
 namespace Fabric.Entities;
 
 /// <summary>
-/// The purpose of a flow, stored in bits 56–59 of its cookie. The numbers are a storage format. Features declare those from 4 on, which
+/// The purpose of a flow, stored in bits 56–59 of its cookie. The numbers are a storage format. Features declare their own values from 4 on, which
 /// docs/ovs-pipeline.md lists.
 /// </summary>
 public enum FlowKind : byte

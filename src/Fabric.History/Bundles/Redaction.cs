@@ -23,7 +23,7 @@ public sealed partial class Redaction(Pseudonyms pseudonyms) : IJournalRewriter
     private readonly Dictionary<long, long> _causeIds = [];
     private PayloadRedactor? _payloads;
 
-    /// <summary>What is replaced in a text besides its addresses.</summary>
+    /// <summary>What is replaced besides addresses: nothing, words outside the vocabulary, or also ids and learned names.</summary>
     private enum Replace
     {
         Nothing,
@@ -65,7 +65,7 @@ public sealed partial class Redaction(Pseudonyms pseudonyms) : IJournalRewriter
             var cause = CookieCause.Of(Stream(entity));
             return new InternedText(cause.Id, cause.Text);
         }
-        // A flow's text contains no names: replace only addresses and causes.
+        // A flow's text contains no names: replace only addresses and the owner id in its cookie.
         var redacted = InternedText.Of(CookieText().Replace(RedactText(text.Text, Replace.Nothing), RedactCookie));
         _textIds[text.Id] = redacted.Id;
         return redacted;
@@ -125,7 +125,7 @@ public sealed partial class Redaction(Pseudonyms pseudonyms) : IJournalRewriter
         Uid = RedactId(o.Uid),
     };
 
-    /// <summary>A cookie holds its cause as a number derived from the entity's name, so it changes with the name.</summary>
+    /// <summary>A flow's cookie identifies its cause (the owning entity) by a number derived from that entity's name, so it must change too.</summary>
     private string RedactCookie(Match match)
     {
         var bits = ulong.Parse(match.Groups["bits"].Value, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture);

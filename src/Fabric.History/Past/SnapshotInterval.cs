@@ -25,7 +25,7 @@ internal sealed class SnapshotInterval
     private readonly List<Attachment> _attachments = [];
     private readonly List<long> _otherEvents = [];
 
-    /// <summary>The orderings of copied cluster events, for each stream where only the offset matters. These are most events in a large cluster.</summary>
+    /// <summary>The journal positions of copied cluster events (most events in a large cluster), for each stream where only the offset matters.</summary>
     private readonly List<List<long>> _copies = [];
 
     /// <summary>The states after 0, 16, 32 … of <see cref="_otherEvents"/>.</summary>
@@ -33,7 +33,7 @@ internal sealed class SnapshotInterval
 
     private SnapshotInterval(long start) => Start = start;
 
-    /// <summary>The snapshot's ordering; 0 for the journal's beginning.</summary>
+    /// <summary>The snapshot's ordering (journal position); 0 for the journal's beginning.</summary>
     public long Start { get; }
 
     public IReadOnlyList<JournalSecond> Seconds => _seconds;

@@ -15,7 +15,7 @@ using Microsoft.Extensions.Logging;
 namespace Fabric.HistoryServer;
 
 /// <param name="MetricsAddress">Serves metrics and the health check, without TLS.</param>
-/// <param name="Users">Null if it serves only agents.</param>
+/// <param name="Users">The options of the API for users' queries; null if the server only serves agents.</param>
 internal sealed record ServerOptions(IPEndPoint Address, IPEndPoint MetricsAddress, string TlsFolder, Retention Retention, UserApiOptions? Users = null);
 
 /// <summary>Builds the history server's web application and its listeners.</summary>

@@ -32,7 +32,7 @@ public sealed record NodeRulesetSpec
     /// <summary>The tunnel endpoints of every node, of both families.</summary>
     public IReadOnlyList<IPAddress> Vteps { get; init; } = [];
 
-    /// <summary>Null: the bridge is on the userspace datapath.</summary>
+    /// <summary>The settings for the kernel datapath; null if the bridge is on the userspace datapath.</summary>
     public NodeKernelDatapath? KernelDatapath { get; init; }
 
     /// <summary>The host ports that are forwarded to pods.</summary>
@@ -47,7 +47,7 @@ public sealed record NodeRulesetSpec
     /// </summary>
     public string? EgressMac { get; init; }
 
-    /// <summary>This node's egress IPs. Each egress number has at most one address of each family.</summary>
+    /// <summary>This node's egress IPs. Each EgressAddress object, identified by its number, has at most one address of each family.</summary>
     public IReadOnlyList<NodeEgress> Egress { get; init; } = [];
 
     /// <summary>The Service traffic that the host forwards to the gateway device; null for none.</summary>

@@ -2,7 +2,7 @@ using System.Text.Json;
 
 namespace Fabric.Messages;
 
-/// <summary>One line of <c>/v1/events</c>.</summary>
+/// <summary>A journal event, as one line of <c>/v1/events</c>. Ordering is its journal position, and Hlc its hybrid logical clock timestamp.</summary>
 /// <param name="Time">The writer's wall clock.</param>
 /// <param name="Text">The result of <see cref="IEvent.Describe"/>, or the reason why the event can't be decoded.</param>
 /// <param name="Payload">The event as it is stored; null unless it was asked for.</param>

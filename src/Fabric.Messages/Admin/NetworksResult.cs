@@ -9,7 +9,7 @@ namespace Fabric.Messages;
 public sealed record NetworksResult(DateTimeOffset At, NodeName Node, ClusterStoreInfo? Cluster, ImmutableArray<NetworkEntry> Networks);
 
 /// <summary>A virtual network.</summary>
-/// <param name="Nodes">The nodes that hold a block or a claimed address of the network, in order.</param>
+/// <param name="Nodes">The nodes that hold an address block or a single claimed address of the network, sorted.</param>
 /// <param name="IsRouted">Whether traffic is routed between this network and all other routed networks.</param>
 public sealed record NetworkEntry(
     NetworkName Network, Vni Vni, ImmutableArray<SubnetEntry> Subnets, ImmutableArray<NodeName> Nodes, bool IsRouted = false);

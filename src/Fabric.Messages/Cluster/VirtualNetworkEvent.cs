@@ -33,7 +33,7 @@ public abstract record VirtualNetworkEvent : IEvent
         public override string Describe() => $"network {Network} deleted, VNI {Vni}";
     }
 
-    /// <summary>The cleanup of a deleted network is complete: every node has left its mesh.</summary>
+    /// <summary>The cleanup of a deleted network is complete: every node has left its tunnel mesh.</summary>
     public sealed record NetworkPurged(NetworkName Network, Vni Vni) : VirtualNetworkEvent
     {
         public override NetworkName Network { get; init; } = Network;
@@ -41,7 +41,7 @@ public abstract record VirtualNetworkEvent : IEvent
         public override string Describe() => $"every node has left the deleted network {Network}, VNI {Vni}";
     }
 
-    /// <summary>Lists all blocks that a node has from now on, at least one of each family.</summary>
+    /// <summary>Lists all address blocks that a node has from now on, at least one of each family.</summary>
     public sealed record BlocksAllocated(NetworkName Network, NodeName Node, [property: Redact(Sensitive.Uid)] string NodeUid, ImmutableArray<Cidr> Blocks)
         : VirtualNetworkEvent
     {

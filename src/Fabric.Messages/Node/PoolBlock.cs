@@ -14,7 +14,7 @@ public sealed record PoolBlock(Cidr Cidr, NetworkSubnet? Subnet,
     /// <summary>In a pod CIDR: the network address, the gateway, and the host identity, which is the host's source address towards pods.</summary>
     public const int ReservedInPodCidr = 3;
 
-    /// <summary>IPv6 has no broadcast address (RFC 4291, section 2).</summary>
+    /// <summary>Whether no pod may get the address. The last one is usable in IPv6, which has no broadcast address (RFC 4291, section 2).</summary>
     public bool IsReserved(IpAddress address) =>
         Subnet?.IsReserved(address) ?? (address.Bits - Cidr.Network.Bits < ReservedInPodCidr || !Cidr.IsV6 && address == Cidr.Last);
 

@@ -2,7 +2,7 @@ using Fabric.Agent.Base;
 
 namespace Fabric.Node.Install;
 
-/// <summary>Maps the runtime's directories, as mounted in the agent's container, to their host paths for logs and reports.</summary>
+/// <summary>Maps the container runtime's CNI directories, as mounted in the agent's container, to their host paths for logs and reports.</summary>
 /// <remarks>
 /// A directory is identified by its location: the device of its file system, and its path within that file system. The location is the same on the host and in
 /// every container, regardless of the mount point (proc_pid_mountinfo(5)).

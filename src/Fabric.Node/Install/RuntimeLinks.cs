@@ -3,7 +3,7 @@ using Fabric.Agent.Base;
 
 namespace Fabric.Node.Install;
 
-/// <summary>Makes the runtime's directories reachable by paths that are the same on every node.</summary>
+/// <summary>Makes the container runtime's CNI directories reachable by paths that are the same on every node.</summary>
 /// <remarks>
 /// A DaemonSet's volumes are fixed before the node's runtime is known. So an init container writes these symbolic links on the host, and the agent's container
 /// mounts their targets without needing the host's root directory.

@@ -55,7 +55,7 @@ public sealed record Flow
         return FlowParser.TryParse(text, FlowParser.Read, out flow, out fault);
     }
 
-    /// <summary>The text of ovs-ofctl.</summary>
+    /// <summary>Formats the flow as ovs-ofctl does.</summary>
     public override string ToString()
     {
         var s = new StringBuilder(160);
@@ -84,7 +84,7 @@ public sealed record Flow
 /// <param name="Match">The match.</param>
 public sealed record FlowKey(byte Table, ushort Priority, Match Match)
 {
-    /// <summary>The text of ovs-ofctl up to the actions.</summary>
+    /// <summary>Formats the key as ovs-ofctl prints a flow, without the actions.</summary>
     public override string ToString()
     {
         var s = new StringBuilder();

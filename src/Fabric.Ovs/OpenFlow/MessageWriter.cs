@@ -204,7 +204,7 @@ internal static class MessageWriter
         End(w, start);
     }
 
-    /// <summary>NXT_CT_FLUSH: the connections with the given parts, as nested properties.</summary>
+    /// <summary>NXT_CT_FLUSH: flushes the connections that match a partial tuple, which is encoded as nested properties.</summary>
     internal static void CtFlush(WireWriter w, CtFlush flush, uint xid)
     {
         var start = BeginNicira(w, CtFlushSubtype, xid);

@@ -10,7 +10,8 @@ namespace Fabric.Remoting;
 
 /// <summary>Issues this agent's TLS certificate from the cluster's CA, and keeps it valid while <see cref="RunAsync"/> runs.</summary>
 /// <remarks>
-/// The agent's private key never leaves the process. If the CA record is unreachable, the agent uses its last copy, so a store outage affects neither
+/// The agent's private key never leaves the process. The CA is stored in a record that all agents share: a Secret, or a lease in the cluster store.
+/// If that record is unreachable, the agent uses its last copy, so a store outage affects neither
 /// connections nor renewals.
 /// </remarks>
 public sealed class AgentCertificates

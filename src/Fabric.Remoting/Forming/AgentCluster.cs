@@ -57,6 +57,7 @@ public sealed class AgentCluster(AgentClusterOptions options, IClusterStore stor
 
     public TransportCounters Counters => _context.Counters;
 
+    /// <summary>Opens connections to other agents. Tests replace it to simulate partitions.</summary>
     internal Dial? Dial
     {
         get => _context.Dial;

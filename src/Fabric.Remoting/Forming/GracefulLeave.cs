@@ -2,7 +2,7 @@ using Fabric.Cluster;
 
 namespace Fabric.Remoting;
 
-/// <summary>Ends a member's actor system. It leaves the cluster first, which takes seconds, unless no member remains that would notice.</summary>
+/// <summary>Leaves the Akka cluster and terminates the actor system. Leaving takes seconds, so it is cut short if no other member remains.</summary>
 internal sealed class GracefulLeave(ClusterContext context, LeaseObserver slots)
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);

@@ -4,7 +4,7 @@ using System.Text.Json.Serialization;
 
 namespace Fabric.Remoting;
 
-/// <summary>The owner of a member slot, and its address. A slot is the right to be a cluster member.</summary>
+/// <summary>The owner of a member slot, and its address. A slot is one of a limited number of leases for Akka cluster membership.</summary>
 /// <param name="Instance">A random id for each start of the agent, so two processes on one node are different owners.</param>
 /// <param name="Address">The address of the agent's current actor system; null if it has none yet.</param>
 /// <param name="Uid">The UID of that actor system. It distinguishes systems at the same address.</param>
@@ -14,7 +14,7 @@ internal sealed record SlotRecord(string Node, string Instance, string? Address 
     // The stored lease names call a slot a seat.
     private const string NamePrefix = RemotingJson.Prefix + "seat-";
 
-    /// <summary>Whether the lease has the long duration, in which case it does not show that the agent is alive.</summary>
+    /// <summary>Whether the lease has a long duration and is rarely renewed, in which case it does not show that the agent is alive.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     [JsonPropertyName("isRenewedRarely")]
     public bool HasLongLease { get; init; }

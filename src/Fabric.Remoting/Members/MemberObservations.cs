@@ -4,7 +4,7 @@ using Fabric.Actors;
 
 namespace Fabric.Remoting;
 
-/// <summary>The latest observations of all members, kept across restarts of this agent's actor system. Any thread may read them.</summary>
+/// <summary>The last observed state of each Akka cluster member, kept across restarts of this agent's actor system. Any thread may read it.</summary>
 internal sealed class MemberObservations
 {
     private readonly TimeProvider _time;
@@ -29,7 +29,7 @@ internal sealed class MemberObservations
 
     /// <summary>
     /// The nodes of the control members that are up and reachable. Members of the newest release come first, because the others can't read the cluster's
-    /// data after an upgrade. Within a release, the oldest member comes first.
+    /// data after an upgrade. Within a release, the oldest member comes first. Control members are those that may run singletons.
     /// </summary>
     public ImmutableArray<string> LeaderCandidates => ImmutableCollectionsMarshal.AsImmutableArray(Volatile.Read(ref _candidates));
 

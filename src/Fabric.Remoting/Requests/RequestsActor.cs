@@ -12,7 +12,7 @@ internal sealed class RequestsActor : ReceiveActor
     /// <summary>The status of an aborted response, so that the requester does not mistake it for a complete one.</summary>
     public const int AbortedStatus = 410;
 
-    /// <summary>The limit on concurrent requests from all agents together. Each buffers at most two parts.</summary>
+    /// <summary>The limit on concurrent requests from all agents together. Each buffers at most two chunks of its response.</summary>
     public const int MaxRequests = 32;
 
     /// <summary>The separate limit on subscriptions (<see cref="IRemoteRequestHandler.IsSubscription"/>): a few per member and per client of this member.</summary>

@@ -3,7 +3,8 @@ using System.Collections.Immutable;
 namespace Fabric.Policy;
 
 /// <summary>
-/// The latest changes of the peer sets. A caller with an earlier state can find the members that may differ, without scanning sets that may have as many
+/// The latest changes of the peer sets (the addresses that policy selectors match).
+/// A caller with an earlier state can find the members that may differ, without scanning sets that may have as many
 /// members as the cluster has pods.
 /// </summary>
 public sealed class RecentSetChanges

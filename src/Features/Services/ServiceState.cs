@@ -17,7 +17,7 @@ public sealed class ServiceState : IServiceProxyState
 {
     private const int PageSize = 128;
 
-    /// <summary>By id: frontend 300 is on page 2. A change replaces the frontend's page; all others are the same objects as before.</summary>
+    /// <summary>The frontends (one per Service port and IP family), paged by id. A change copies only its page; the others stay shared.</summary>
     private readonly ImmutableArray<ServiceFrontend?[]?> _pages;
 
     private ServiceState(long sequenceNr, ImmutableArray<ServiceFrontend?[]?> pages)

@@ -80,7 +80,7 @@ public sealed partial class JournalCheck
         }
     }
 
-    /// <summary>A stream's head, and how far its events have been checked.</summary>
+    /// <summary>A stream's head (the row with its last sequence numbers), and how far its events have been checked.</summary>
     /// <param name="NameChecksum">The partial checksum of the stream's name, which seeds those of its events; null if the head is damaged or missing.</param>
     /// <param name="HeadNr">The last event's number, as the head has it.</param>
     private sealed record StreamProgress(uint? NameChecksum, long HeadNr, long SnapshotNr)

@@ -28,7 +28,7 @@ internal sealed class SearchStatement(SqliteConnection connection, JournalRows r
     private string Condition(EventCriterion criterion) => criterion switch
     {
         EventCriterion.InStream c => StreamCondition(rows.Streams.Find(c.Stream.Value) ?? 0),
-        // The plus keeps SQLite from using the index on pid, because it would then sort all events of the kind. In the table's own order a search
+        // The unary plus keeps SQLite from using the index on pid (the stream's id), which would sort all events of the kind. In table order, a search
         // often ends early.
         EventCriterion.OfKind c => $"+pid IN ({SelectStreams(c.Kind + '/')})",
         EventCriterion.InStreamsWithPrefix c => $"pid IN ({SelectStreams(c.Prefix)})",
@@ -47,7 +47,7 @@ internal sealed class SearchStatement(SqliteConnection connection, JournalRows r
     private static bool IsOfOneStream(EventCriterion criterion) =>
         criterion is EventCriterion.InStream || criterion is EventCriterion.All { Criteria: var all } && all.Any(IsOfOneStream);
 
-    // A stream's events are in the journal's order, so a range of orderings is a range of sequence numbers, which the index finds.
+    // A stream's events are in the journal's order, so a range of orderings (journal positions) is a range of sequence numbers, which the index finds.
     private string StreamCondition(long pid)
     {
         var from = search.From > 1 ? $" AND sequence_nr >= {Parameter(FirstSequenceNrFrom(pid, search.From))}" : "";

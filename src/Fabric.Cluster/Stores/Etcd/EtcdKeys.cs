@@ -16,6 +16,7 @@ internal sealed class EtcdKeys(string prefix, string cluster)
     private const string AfterNumbers = ":";
     private readonly string _root = $"{prefix}/{cluster}/";
 
+    /// <summary>The key of a stream's head: the record with its last sequence number.</summary>
     public ByteString Head(PersistenceId stream) => Bytes($"head/{Escape(stream)}");
 
     /// <summary>A commit's key has the number of its last event. So the first commit from N on is the one that contains event N.</summary>

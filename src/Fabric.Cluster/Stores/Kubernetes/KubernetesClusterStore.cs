@@ -9,7 +9,8 @@ namespace Fabric.Cluster;
 /// <summary>A cluster store in the Kubernetes API: custom resources for streams, Leases for leases.</summary>
 /// <remarks>
 /// <para>
-/// An append is one PUT of the stream's journal at the resourceVersion that its writer knows. What does not fit into the journal goes to segments, which
+/// Each stream has a journal object with its head (the last sequence number) and its tail (the newest commits). An append is one PUT
+/// of that object at the resourceVersion that its writer knows. Commits that do not fit into the tail go to segment objects, which
 /// are written before that PUT and deleted after the one that no longer refers to them (docs/journal-format.md, Kubernetes). Reads come from the API
 /// server's storage, not from its cache. One watch of all journals feeds all stream watches; each watch of leases is a request of its own.
 /// </para>

@@ -70,7 +70,7 @@ public sealed class NodeExporter(NodeName node, string journal, UploadPosition s
     private SegmentId IdOf(DateTimeOffset series, DateTimeOffset from, DateTimeOffset now) =>
         new(node, series, from, new[] { now, SegmentId.Floor(from, s_maxLengths[_lengthIndex]) + s_maxLengths[_lengthIndex] }.Min());
 
-    /// <returns>Null if a journal does not continue at its position, so that a new series must begin.</returns>
+    /// <returns>Null if a journal can't be resumed where the last segment ended. A new series (unbroken sequence of segments) must then begin.</returns>
     private async Task<Segment?> ReadAsync(
         NodeHistory history, SegmentId id, NodeIdentity identity, IEnumerable<JournalPosition> positions, CancellationToken cancellationToken)
     {

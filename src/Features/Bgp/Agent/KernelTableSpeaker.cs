@@ -8,7 +8,7 @@ using Fabric.Linux.Route;
 
 namespace Fabric.Bgp.Agent;
 
-/// <summary>Keeps the routes in a kernel table that no rule looks up, from which the host's own routing daemon redistributes them.</summary>
+/// <summary>Keeps the routes to advertise in a kernel table that no rule looks up, from which the host's own routing daemon redistributes them.</summary>
 /// <remarks>The routes point to the gateway device, so the kernel deletes them with it.</remarks>
 internal sealed class KernelTableSpeaker(int table) : IBgpSpeaker
 {
@@ -48,7 +48,7 @@ internal sealed class KernelTableSpeaker(int table) : IBgpSpeaker
     {
     }
 
-    /// <summary>Removes the routes of an agent that had other options.</summary>
+    /// <summary>Removes the routes that an earlier run of the agent left in other tables.</summary>
     /// <param name="keptTable">The table whose routes are kept; 0 clears all tables.</param>
     public static void Clear(int keptTable)
     {

@@ -20,7 +20,7 @@ public sealed record BgpSessionChanged(BgpSession Session, bool IsRemoved) : Bgp
         : $"{Session.State}{(Session.Reason is { } reason ? $": {reason}" : "")}{(Session.LearnedCount > 0 ? $", routes learned: {Session.LearnedCount}" : "")}");
 }
 
-/// <param name="Exports">The exports that these routes introduce.</param>
+/// <param name="Exports">The new combinations of peers and attributes that these routes refer to.</param>
 /// <param name="Advertised">New routes, and changed ones.</param>
 public sealed record BgpRoutesChanged(ImmutableArray<BgpExport> Exports, ImmutableArray<BgpRoute> Advertised, ImmutableArray<BgpWithdrawal> Withdrawn)
     : BgpEvent
@@ -110,6 +110,7 @@ public static class BgpRouteKinds
     /// <summary>The kind of the addresses of <see cref="IEgressIpState"/>.</summary>
     public const BgpRouteKind EgressIP = BgpRouteKind.EgressIP;
 
+    /// <summary>Whether addresses of this kind are virtual IPs from an address pool.</summary>
     public static bool IsPoolAddress(this BgpRouteKind kind) => kind is BgpRouteKind.LoadBalancerIP or EgressIP;
 
     public static bool IsServiceAddress(this BgpRouteKind kind) => kind is not (BgpRouteKind.PodCIDR or BgpRouteKind.PodIPPool or EgressIP);

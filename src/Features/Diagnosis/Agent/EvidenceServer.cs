@@ -9,7 +9,7 @@ using Fabric.Messages;
 
 namespace Fabric.Diagnosis.Agent;
 
-/// <summary>The admin routes of <c>fabric why</c>.</summary>
+/// <summary>The admin routes that serve this node's evidence: the recorded facts from which <c>fabric why</c> diagnoses connections.</summary>
 /// <param name="traffic">Null if flow records are off.</param>
 /// <param name="api">Null without Kubernetes.</param>
 internal sealed class EvidenceServer(

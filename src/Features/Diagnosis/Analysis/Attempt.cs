@@ -25,7 +25,7 @@ internal sealed record Attempt(NodeName Node, TrafficFlow Flow, TrafficOutcome? 
 
     public ushort RequestedPort => Flow.Service?.Port ?? Flow.Port;
 
-    /// <summary>Sums attempts without duplicates. A sample may appear in several routes, and a later read may have a higher count.</summary>
+    /// <summary>Sums attempts without duplicates. The same sample may be passed several times, and a later read may have a higher count.</summary>
     public static long CountDistinct(IEnumerable<Attempt> attempts) =>
         attempts.GroupBy(a => (a.Node, a.Flow, a.Outcome, a.SampleId), a => a.Count).Sum(counts => counts.Max());
 

@@ -6,7 +6,9 @@ using Fabric.Policy;
 
 namespace Fabric.Diagnosis;
 
-/// <summary>Filters evidence for a namespace-scoped user (a team). The analysis gets only this, so its output can't reveal anything else.</summary>
+/// <summary>
+/// Filters the input of <c>fabric why</c> for a namespace-scoped user (a team). The analysis gets only this, so its output can't reveal anything else.
+/// </summary>
 internal sealed class TeamEvidence(TeamScope team, TeamContacts contacts)
 {
     private readonly TeamFlows _flows = new(team);
@@ -26,7 +28,7 @@ internal sealed class TeamEvidence(TeamScope team, TeamContacts contacts)
         _ => throw new UnreachableException($"{typeof(T).Name} has no view for teams"),
     });
 
-    /// <summary>Reduces another namespace's Service to what route planning needs. Its name is kept only if the team's query used it.</summary>
+    /// <summary>Reduces another namespace's Service to what is needed to find its endpoints. Its name is kept only if the team's query used it.</summary>
     private static ServiceTimeline RedactService(ServiceTimeline timeline, string? queriedName)
     {
         var name = queriedName ?? timeline.Versions[^1].Service.Addresses.Select(a => $"{a.Address}").FirstOrDefault("(headless)");

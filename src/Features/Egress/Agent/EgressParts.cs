@@ -14,7 +14,7 @@ namespace Fabric.Egress.Agent;
 
 internal static class EgressParts
 {
-    /// <summary>The Event reason for a pod on which an egress object has no effect.</summary>
+    /// <summary>The Event reason for a pod on which an EgressAddress has no effect.</summary>
     private const string NoEgressReason = "FabricNoEgress";
 
     /// <summary>Manages the egress IPs of this node's pods.</summary>

@@ -7,7 +7,7 @@ namespace Fabric.Egress;
 
 /// <summary>A change of the egress IPs that a node's pods use, or of the nodes that hold them.</summary>
 /// <param name="Reason">The cause, as a sentence: "EgressAddress billing changed".</param>
-/// <param name="Paths">The egress paths of new and changed EgressAddress objects. A changed object keeps its number.</param>
+/// <param name="Paths">The egress paths of new and changed EgressAddress objects. A changed object keeps its number (its cluster-wide id).</param>
 /// <param name="RemovedPaths">The numbers of deleted EgressAddress objects.</param>
 /// <param name="Pods">The new egress settings of these pods.</param>
 /// <param name="RemovedPods">The keys of pods that are gone.</param>
@@ -48,7 +48,7 @@ public sealed record EgressChanged(
     public bool IsAbout(string pod) => Pods.Any(p => p.Key == pod) || RemovedPods.Contains(pod);
 }
 
-/// <summary>Where the pods of an egress object leave the cluster.</summary>
+/// <summary>Where the traffic of the pods that an EgressAddress selects leaves the cluster.</summary>
 /// <param name="Name">The object's name.</param>
 /// <param name="EgressIps">The egress IPs and their nodes, at most one per IP family. Its pods' egress traffic of another family is dropped.</param>
 public sealed record EgressPath(EgressNumber Number, [property: Redact(Sensitive.Identifier)] string Name,
@@ -80,8 +80,8 @@ public sealed record EgressIpAssignment(
     public override string ToString() => $"{Address} {(Node is { } node ? $"at node {node}" : "at no node")}";
 }
 
-/// <summary>The egress object that applies to a pod on this node.</summary>
-/// <param name="Number">Null: no object selects the pod, and it uses its node's address.</param>
+/// <summary>The EgressAddress that applies to a pod on this node.</summary>
+/// <param name="Number">The EgressAddress's id; null if none selects the pod, which then uses its node's address.</param>
 public sealed record PodEgress(
     PodRef Pod, [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] EgressNumber? Number)
 {

@@ -3,7 +3,7 @@ using Fabric.Messages;
 
 namespace Fabric.Encryption.Agent;
 
-/// <summary>Decides which peers' keys a node accepts, and with which keys it sends to each.</summary>
+/// <summary>Decides which peers' WireGuard keys a node accepts, and with which keys it sends to each.</summary>
 /// <remarks>A node accepts every pair of keys, and sends with a newer one only after a handshake has shown that it works.</remarks>
 /// <param name="vteps">This node's tunnel endpoint addresses.</param>
 internal sealed class EncryptionPlanner(

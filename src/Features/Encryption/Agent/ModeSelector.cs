@@ -4,7 +4,7 @@ using Fabric.Datapath.Reconcile;
 
 namespace Fabric.Encryption.Agent;
 
-/// <summary>Decides the mode that is in effect. It lags behind the option for as long as the change would cut running pods off.</summary>
+/// <summary>Decides the effective encryption mode. It lags behind the configured one for as long as switching would cut running pods off.</summary>
 /// <remarks>Lives on the event loop.</remarks>
 internal sealed class ModeSelector(NodeParameters node, NodeProjection projection, ClusterLink cluster, TimeProvider time)
 {

@@ -40,7 +40,7 @@ public abstract record ClusterKeyEvent : IEvent
         public override string Describe() => $"a new WireGuard key is requested for {(Node is { } node ? $"node {node}" : "all nodes")} {Reason}";
     }
 
-    /// <summary>All nodes change their pods' MTU now. A pod with the smaller one would drop the full-size packets of the others.</summary>
+    /// <summary>All nodes change their pods' MTU together, because a pod with a smaller MTU would drop the full-size packets of the others.</summary>
     public sealed record EncryptionMtuChanged(bool IsReduced) : ClusterKeyEvent
     {
         public override string Describe() =>

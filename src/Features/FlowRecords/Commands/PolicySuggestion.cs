@@ -9,7 +9,7 @@ namespace Fabric.FlowRecords;
 /// <param name="Notes">Notes on where the policies allow more than the recorded traffic, or omit some of it.</param>
 internal sealed record PolicySuggestion(ImmutableArray<JsonObject> Policies, ImmutableArray<string> Notes)
 {
-    /// <summary>With more external peers on one port, a note warns that others may follow.</summary>
+    /// <summary>Above this many external addresses on one port, a note warns that the list may be incomplete.</summary>
     public const int AddressWarningThreshold = 16;
 
     /// <summary>If more external clients use one port, it counts as public, and the rule allows all addresses.</summary>
@@ -114,7 +114,7 @@ internal sealed record PolicySuggestion(ImmutableArray<JsonObject> Policies, Imm
     }
 
     /// <summary>
-    /// Whether only a domain name is allowed. A Service gets both its name and a rule for the recorded endpoints, because the name also covers the
+    /// Whether the peer is allowed by domain name only. A Service gets both a rule for its recorded endpoints and its domain name, which covers the
     /// others.
     /// </summary>
     private static bool IsDomainOnly(PodFlow side) => side is { Flow.Service: null, Peer.Kind: TrafficEndKind.External } && HasDomainName(side);

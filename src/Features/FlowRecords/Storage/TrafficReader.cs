@@ -22,6 +22,7 @@ public static class TrafficReader
         var sums = query.Limit == 0 ? [] : Sum(connection, since, until, cancellationToken);
         using var flow = connection.PrepareOnce("SELECT json FROM flow WHERE id = ?1");
         var (records, omitted) = (ImmutableArray.CreateBuilder<TrafficRecord>(), sums.Count);
+        // Flows that were not allowed have odd ids, and come first.
         foreach (var (id, sum) in sums.OrderByDescending(s => (s.Key & 1, s.Value.Outcomes.Failed > 0, s.Value.Counts.TotalBytes, s.Value.Counts.Connections)))
         {
             cancellationToken.ThrowIfCancellationRequested();
@@ -51,7 +52,7 @@ public static class TrafficReader
         return (pods, pods.Select(pod => (DateTimeOffset?)pod.First).Append(start > 0 ? FromUnixMs(start) : null).Min());
     }
 
-    /// <summary>Reads whole hours from their own sums, so that a day costs little more than an hour.</summary>
+    /// <summary>Sums each flow's counts. Whole hours are read from hourly totals, so that querying a day costs little more than an hour.</summary>
     private static Dictionary<long, FlowSum> Sum(SqliteConnection connection, long since, long until, CancellationToken cancellationToken)
     {
         var minutesFrom = connection.Query("SELECT minutes_from FROM meta");

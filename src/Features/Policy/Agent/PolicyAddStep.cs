@@ -3,7 +3,7 @@ using Fabric.Agent.CniSpec;
 
 namespace Fabric.Policy.Agent;
 
-/// <summary>Delays an ADD until the pod's policies are journalled.</summary>
+/// <summary>Delays a CNI ADD until the pod's network policies are in the node's journal.</summary>
 internal sealed class PolicyAddStep(PolicyFollower policies) : IAddStep
 {
     public async ValueTask<CniError?> PrepareAsync(CniRequest request, CancellationToken cancellationToken) =>

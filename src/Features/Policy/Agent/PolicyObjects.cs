@@ -73,7 +73,7 @@ internal sealed class PolicyObjects
     public IEnumerable<KeyValuePair<string, ImmutableSortedDictionary<string, string>>> Namespaces =>
         _namespaces.Objects.Select(n => KeyValuePair.Create(n.Key.Name, n.Value.Labels));
 
-    /// <summary>Whether every kind has been read once. An optional kind may be forbidden, unless policies of it are in effect and would be dropped.</summary>
+    /// <summary>Whether every kind has been read once. An optional kind that RBAC forbids is skipped, unless that would drop enforced policies.</summary>
     public bool HaveSynced(PolicyState enforced)
     {
         var (cluster, multi) = (ClusterNetworkPolicyObject.Resource, MultiNetworkPolicyObject.Resource);

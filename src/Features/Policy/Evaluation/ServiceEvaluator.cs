@@ -64,7 +64,7 @@ public sealed class ServiceEvaluator(PolicyEvaluator evaluator, ImmutableArray<I
         return first ?? (PolicyOutcome.NotSelected, null, service);
     }
 
-    /// <summary>Evaluates any connection. Those that are not to such a Service go to <see cref="PolicyEvaluator.Evaluate"/>.</summary>
+    /// <summary>Evaluates any connection. Those that are not to a Service go to <see cref="PolicyEvaluator.Evaluate"/>.</summary>
     public PolicyVerdict Evaluate(PodPolicies pod, PolicyDirection direction, ConnectionTuple connection) =>
         (direction == PolicyDirection.Egress ? EvaluateService(pod, connection) : null) ?? evaluator.Evaluate(pod, direction, connection);
 

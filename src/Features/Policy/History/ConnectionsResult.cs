@@ -6,7 +6,7 @@ namespace Fabric.Policy;
 
 /// <summary><c>/v1/connections</c>: the connections allowed in the last day, from a node's flow records.</summary>
 /// <param name="Since">The start of the recording; null if no connection has been seen yet.</param>
-/// <param name="Fault">Why connections may be missing; null: none is.</param>
+/// <param name="Fault">Why connections may be missing; null if none are.</param>
 /// <param name="Omitted">How many older connections are not in this result.</param>
 /// <param name="Pods">The node's pods with an address on the pod network, including deleted ones.</param>
 /// <param name="Connections">The newest first.</param>

@@ -5,7 +5,7 @@ using Fabric.Ovs.Tracing;
 
 namespace Fabric.Routing;
 
-/// <summary>The hop of a trace on which hosts and underlay route a packet from one bridge to another.</summary>
+/// <summary>Continues a packet trace from one node's bridge to another's when the underlay routes the packet without a tunnel.</summary>
 internal sealed class DirectHops : ITraceStep
 {
     public PacketOutcome Explain(PacketOutcome outcome, Packet packet, TracedEndpoints ends)

@@ -28,7 +28,7 @@ internal sealed class KnownApiServers(string nodeJournal, TimeProvider time)
         return cached.Servers;
     }
 
-    /// <summary>Returns the API connection settings with these endpoints as the servers behind the configured address.</summary>
+    /// <summary>Returns the API connection settings with these endpoints as fallbacks for the configured address.</summary>
     public KubernetesTarget ApplyTo(KubernetesTarget target) => target with { Servers = ReadAsync };
 
     private async Task<ImmutableArray<IPEndPoint>> ReadJournalAsync(CancellationToken cancellationToken)

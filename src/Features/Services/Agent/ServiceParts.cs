@@ -13,7 +13,7 @@ namespace Fabric.Services.Agent;
 
 internal static class ServiceParts
 {
-    /// <summary>Connections to the cluster's Services are translated by the node's flows.</summary>
+    /// <summary>Adds the Service proxy, which translates connections to Services with the bridge's flows.</summary>
     public static IServiceCollection AddServiceProxy(this IServiceCollection services) => services
         .AddSingleton<Func<CancellationToken, Task<ServiceJournal>>>(s => token => ServiceJournal.OpenAsync(s.GetRequiredService<StateDirectory>(),
             s.GetRequiredService<NodeOptions>(), s.GetRequiredService<EntityHost>(), s.GetRequiredService<NodeProjection>().Clock,
@@ -41,12 +41,12 @@ internal static class ServiceParts
         return s.Create<ServiceHealth>(address, (Func<bool>)(() => reconciler.IsInSync));
     });
 
-    /// <summary>For an agent in a pod that serves all Services, and so the API server's ClusterIP too.</summary>
+    /// <summary>Warns if an agent that replaces kube-proxy knows the API server only by a ClusterIP that it serves itself.</summary>
     public static IServiceCollection AddApiServerAddressCheck(this IServiceCollection services, NodeOptions options) => services
         .AddPart(s => s.Create<ApiServerAddressCheck>(options.ServiceCidrs, (Func<ApiServerAddress?>)ApiServerAddress.Read))
         .AddStatus<ApiServerAddressCheck>();
 
-    /// <summary>Services are off: kube-proxy translates them on the host.</summary>
+    /// <summary>Used instead of the Service proxy when that is off, and kube-proxy translates Services on the host.</summary>
     public static IServiceCollection AddServiceCleanup(this IServiceCollection services) =>
         services.AddPart<ServiceCleanup>().AddSingleton<IAdminRoutes, ServiceRoutes>();
 }

@@ -26,7 +26,7 @@ public sealed class ServiceHistory : FeatureJournal
 
     public override IStateSlice Empty => ServiceState.Empty;
 
-    /// <summary>The state after the last event up to an ordering.</summary>
+    /// <summary>The state after the last event up to a journal position.</summary>
     /// <exception cref="JournalException">The journal is damaged.</exception>
     public static async Task<PastServices> ReadThroughAsync(INodeJournal journal, long through, CancellationToken cancellationToken) =>
         PastServices.Of(await Instance.ReadAsync(journal, through, cancellationToken));
@@ -68,7 +68,7 @@ public sealed class ServiceHistory : FeatureJournal
     /// <summary>Services are recorded up to a second after the bridge has them.</summary>
     public override TimeSpan RecordingDelay(NodeState state) => state.ProxyScope == ServiceScope.Off ? TimeSpan.Zero : TimeSpan.FromSeconds(2);
 
-    /// <summary>For each of some frontends, the last event up to an ordering that changed it, if the journal still has it.</summary>
+    /// <summary>For each given frontend (a Service port), the last event up to a journal position that changed it, if the journal still has it.</summary>
     internal static async Task<Dictionary<uint, RecordedEvent>> LastChangesAsync(
         NodeHistory services, long through, HashSet<uint> frontends, CancellationToken cancellationToken)
     {

@@ -8,7 +8,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Fabric.VirtualIps.Agent;
 
-/// <summary>The leader assigns the addresses of pools to objects and nodes, and each node announces its own.</summary>
+/// <summary>Virtual IPs for LoadBalancer Services and egress. The leader allocates each from a pool and assigns it to a node, which announces it.</summary>
 public sealed class VirtualIpsAgentFeature : AgentFeature
 {
     public override IEnumerable<OptionSpec> Options => VirtualIpOptions.Specs;

@@ -27,7 +27,7 @@ internal sealed class FrrConfiguration
         BgpExport[] exports = [.. plan.Exports.Concat(previousExports).DistinctBy(export => export.Tag).OrderBy(export => export.Tag)];
         foreach (var neighbor in plan.Neighbors)
             AddNeighbor(neighbor, plan, exports);
-        // A route gets its tag when it is added. So a changed Service changes one line, and no filter.
+        // A route's network command sets the tag that selects its peers and attributes. So a changed Service changes one line, and no filter.
         var tagging = exports.ToDictionary(export => export.Tag, export => AddRouteMap([["permit", $"set tag {export.Tag}"]]));
         foreach (var route in plan.Routes.Values)
             Families[route.Prefix.IsV6].Add($"network {route.Prefix} route-map {tagging[route.Export]}");

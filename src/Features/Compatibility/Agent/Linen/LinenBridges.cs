@@ -11,7 +11,7 @@ using Fabric.Ovs.Ovsdb.OpenVSwitch;
 
 namespace Fabric.Compatibility.Agent;
 
-/// <summary>The requirements of a Linen pod. They are stored in the Open vSwitch bridge's <c>external_ids</c> until the pod is deleted.</summary>
+/// <summary>What a pod configured for the Linen CNI plugin needs. Stored in the Open vSwitch bridge's <c>external_ids</c> until the pod is deleted.</summary>
 /// <param name="Network">The CNI network's name, which GC uses to select attachments.</param>
 /// <param name="LinuxBridge">The bridge that the pod is on.</param>
 /// <param name="Controller">In Open vSwitch's format (<c>tcp:…</c>); null if there is none.</param>

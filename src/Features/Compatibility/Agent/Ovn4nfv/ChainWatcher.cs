@@ -123,7 +123,7 @@ public sealed class ChainWatcher(IKubernetesApi api, TimeProvider time)
     private List<ChainPod> PodsOf(ObjectQuery query) =>
         [.. _pods[query].Pods.Objects.Values.Where(p => p.Pod is not null).OrderBy(p => p.CreatedAt).Select(p => p.Pod!)];
 
-    /// <param name="part">A network's name, or <c>net=VALUE</c>, its label.</param>
+    /// <param name="part">A network's name, or <c>net=VALUE</c> to find the network by its label.</param>
     private ChainNetwork? NetworkByName(string part)
     {
         var all = _networks.SelectMany(n => n.Objects.Values);

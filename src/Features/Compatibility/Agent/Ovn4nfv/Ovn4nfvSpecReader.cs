@@ -11,7 +11,7 @@ internal static class Ovn4nfvSpecReader
 {
     private static readonly string[] s_types = ["ovn4nfv", "ovn4nfvk8s", "ovn"];
 
-    /// <returns>The network's name, which only ONAP's kind sets in the spec, and the requested network.</returns>
+    /// <returns>The network's name and settings. The name is the object's, unless the spec sets one, as in ONAP's variant of ovn4nfv.</returns>
     public static (NetworkName Name, DesiredNetwork Desired) Read(Ovn4nfvObject stored)
     {
         var name = new NetworkName(stored.Metadata.Name!);
@@ -78,7 +78,7 @@ internal static class Ovn4nfvSpecReader
     {
         if (string.IsNullOrEmpty(text))
             return cidr.Size > 1 ? cidr.At(1) : cidr.Network;
-        // A demo of Nodus has "172.30.22.1/".
+        // Accept a trailing slash: a demo of Nodus (ovn4nfv's later name) has "172.30.22.1/".
         return IpAddress.TryParse(text.TrimEnd('/'), CultureInfo.InvariantCulture, out var address) ? address
             : AddressPrefix.TryParse(text, CultureInfo.InvariantCulture, out var prefix) ? prefix.Address
             : throw new FormatException($"{path}.gateway must be an IP address, with or without a prefix length, not '{text}'");

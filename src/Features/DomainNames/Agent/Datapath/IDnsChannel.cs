@@ -2,7 +2,9 @@ using Fabric.Ovs.OpenFlow;
 
 namespace Fabric.DomainNames.Agent;
 
-/// <summary>A connection to the bridge for DNS answers and the flows of their addresses. Failures are <see cref="OpenFlowException"/>.</summary>
+/// <summary>
+/// An OpenFlow connection that receives DNS answers and installs flows for the resolved addresses. Failures are <see cref="OpenFlowException"/>.
+/// </summary>
 internal interface IDnsChannel : IAsyncDisposable
 {
     /// <summary>Reads the flows for resolved addresses.</summary>

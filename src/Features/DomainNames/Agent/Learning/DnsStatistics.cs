@@ -2,7 +2,7 @@ using Fabric.Messages;
 
 namespace Fabric.DomainNames.Agent;
 
-/// <summary>Counts since the agent's start, and the latest problems to report in the status. Lives on the event loop.</summary>
+/// <summary>DNS packet counters since the agent's start, and the latest problems to report in the status. Lives on the event loop.</summary>
 internal sealed class DnsStatistics
 {
     /// <summary>Messages of trusted resolvers, with or without addresses.</summary>
@@ -17,9 +17,10 @@ internal sealed class DnsStatistics
 
     public (DateTimeOffset At, string Pod)? LastUnread { get; set; }
 
-    /// <summary>Packets that did not reach the agent; see <see cref="DnsLoss"/>.</summary>
+    /// <summary>Packets that a pod's rate limit dropped before they reached the agent; see <see cref="DnsLoss"/>.</summary>
     public long LostByRate { get; set; }
 
+    /// <summary>Packets lost in a full queue between the datapath and the agent.</summary>
     public long LostInQueues { get; set; }
 
     public (DateTimeOffset At, string Pod, DnsLoss Cause, long Packets)? LastLoss { get; set; }
@@ -27,6 +28,7 @@ internal sealed class DnsStatistics
     /// <summary>Addresses that a rule allowed, and that were evicted because of <c>--dns-max-names</c>.</summary>
     public long EvictedByNames { get; set; }
 
+    /// <summary>Allowed addresses that were evicted because of <c>--dns-max-addresses</c>.</summary>
     public long EvictedByAddresses { get; set; }
 
     public (DateTimeOffset At, string Pod, AnswerChange Limit)? LastEviction { get; set; }

@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 
 namespace Fabric.DomainNames.Agent;
 
-/// <summary>Finds the messages in a resolver's side of a TCP connection, also after bytes that the pod got and the agent missed.</summary>
+/// <summary>Extracts the DNS messages that a resolver sends over TCP, even after a gap: bytes that the pod received but the agent missed.</summary>
 /// <remarks>
 /// Each message has a two-byte length prefix (RFC 1035, 4.2.2). Missed bytes are never retransmitted, so reading resumes at the next segment that
 /// begins like a response. The gap stays open meanwhile, because it may be an ordinary loss.

@@ -9,7 +9,7 @@ using Fabric.Messages;
 
 namespace Fabric.Encryption.Agent;
 
-/// <summary>Fabric's WireGuard devices and their peers, during one pass.</summary>
+/// <summary>Reads and configures Fabric's WireGuard devices and their peers. An instance serves one reconciliation pass.</summary>
 internal sealed class WireGuardDevices(RouteNetlink host, WireGuardSettings settings, Sysctl sysctl) : IDisposable
 {
     private const int NotSupported = 95, AddressInUse = 98; // errno(3)
@@ -36,7 +36,7 @@ internal sealed class WireGuardDevices(RouteNetlink host, WireGuardSettings sett
         return ([.. keys.CountBy(key => key).Where(key => key.Value > 1).Select(key => key.Key)], sessions.ToImmutable(), links);
     }
 
-    /// <summary>Gives the devices of a generation a new private key.</summary>
+    /// <summary>Installs a private key on the two devices for its generation, a counter that each key rotation increments.</summary>
     public PublicKey InstallKey(int generation, byte[] privateKey)
     {
         var key = default(PublicKey);

@@ -7,14 +7,14 @@ using Fabric.Messages;
 
 namespace Fabric.IpPools.Agent;
 
-/// <summary>Assigns the addresses of all PodIPPools. A block belongs to at most one node, an address to one claim, and a claim to one pod.</summary>
+/// <summary>Assigns the addresses of all PodIPPools. A CIDR block belongs to at most one node, an address to one PodIPClaim, and a claim to one pod.</summary>
 /// <remarks>Nodes and the leader write this stream by compare-and-set (docs/decisions/0046-ip-pools.md).</remarks>
 public sealed class IpAllocator : IReplicatedEntity<Allocations>
 {
     /// <summary>Keeps a commit with the longest names below <see cref="ClusterStoreLimits.MaxCommitBytes"/>. The caller repeats its command.</summary>
     public const int MaxEventsPerCommit = 500;
 
-    /// <summary>The leader sets no pool before the upgrade is final, so nodes need not read the membership before they write.</summary>
+    /// <summary>Writers need not check that all members' versions can read these events: the leader adds no pool before the upgrade is final.</summary>
     public static ClusterStream<Allocations> Stream { get; } = new(new IpAllocator(), IsShared: true, IpPoolsFeature.Level);
 
     public abstract record Command : ICommand
@@ -39,7 +39,7 @@ public sealed class IpAllocator : IReplicatedEntity<Allocations>
         /// <param name="Requests">At most <see cref="MaxEventsPerCommit"/>.</param>
         public sealed record Reserve(ImmutableArray<ClaimRequest> Requests) : Command;
 
-        /// <summary>Binds a claim that no other node has. Within a node, its own pool keeps two pods from sharing the addresses.</summary>
+        /// <summary>Binds a claim to a pod, unless it is bound on another node. On the same node, local IPAM keeps two pods from sharing it.</summary>
         /// <param name="MayReserve">Whether a missing claim is created.</param>
         public sealed record Bind(ClaimRequest Request, NodeRef Node, PodRef Pod, bool MayReserve) : Command;
 

@@ -8,7 +8,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.IpPools.Agent;
 
-/// <summary>Applies the PodIPPool objects, and releases the blocks and claims of removed nodes. Runs on the leader.</summary>
+/// <summary>Applies the PodIPPool objects, and releases the address blocks and PodIPClaims of removed nodes. Runs on the leader.</summary>
 internal sealed class PoolController(LeaderTerm term, PoolWatch poolWatch, IKubernetesApi api, ILogger<PoolController> log) : ISingletonController, IRangeOwner
 {
     private readonly ClusterEntity<Allocations> _allocator = term.Entities.Get(IpAllocator.Stream);

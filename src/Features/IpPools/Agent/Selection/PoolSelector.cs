@@ -11,14 +11,14 @@ namespace Fabric.IpPools.Agent;
 /// <param name="MayReserve">Whether Fabric creates the claim.</param>
 internal sealed record PodSelection(PoolChoice Choice, ClaimRequest? Claim = null, bool MayReserve = false);
 
-/// <summary>Finds a pod's pool and claim. Lives on the event loop.</summary>
+/// <summary>Finds a pod's PodIPPool and PodIPClaim. Lives on the event loop.</summary>
 internal sealed class PoolSelector(
     PoolWatch poolWatch, AllocationFollower cluster, NodeProjection projection, KubernetesLink kubernetes, KnownNamespaces namespaces,
     IKubernetesApi api, TimeProvider time)
 {
     public const string PoolAnnotation = "fabric.cni.dev/ip-pool", ClaimAnnotation = "fabric.cni.dev/ip-claim";
 
-    /// <summary>How long an ADD waits for a pool, claim or namespace that was created together with its pod.</summary>
+    /// <summary>How long a CNI ADD waits for a pool, claim or namespace that was created together with its pod.</summary>
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(3), s_pollInterval = TimeSpan.FromMilliseconds(200);
 
     public bool HasPools => !poolWatch.Objects.IsEmpty || !projection.State.IpPools.Pools.IsEmpty;
@@ -117,7 +117,7 @@ internal sealed class PoolSelector(
         }
         catch (Exception e) when (e is KubernetesException || e is OperationCanceledException && !cancellationToken.IsCancellationRequested)
         {
-            // An object that is not known yet may name other addresses.
+            // Wait rather than create the claim: an unread PodIPClaim may request other addresses.
             return (claim, claim is null ? $"PodIPClaim {key} can't be read from the Kubernetes API: {(e as KubernetesException)?.Reason ?? "no answer"}" : null);
         }
     }

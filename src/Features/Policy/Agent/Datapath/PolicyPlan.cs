@@ -6,7 +6,7 @@ using Fabric.Ovs.OpenFlow;
 namespace Fabric.Policy.Agent;
 
 /// <summary>The policy flows for a node state. The cost of a change is proportional to the rules, pods and addresses that it touches.</summary>
-/// <remarks>Not thread-safe; lives on the event loop.</remarks>
+/// <remarks>A part is one rule's or pod's contribution to a flow; parts with the same match are merged. Not thread-safe; lives on the event loop.</remarks>
 internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies copies)
 {
     private readonly SharedFlows _flows = new(copies);
@@ -114,6 +114,7 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
         return changed;
     }
 
+    /// <summary>Plans repeated lookups (rounds) for overlapping rules, because Open vSwitch does not define which of two conjunctions matches.</summary>
     private void PlanRounds()
     {
         var conjunctive = _rules.Values.Where(r => r.Rule is { Tier: PolicyTier.NetworkPolicy, MatchesAll: false, Domain: null })

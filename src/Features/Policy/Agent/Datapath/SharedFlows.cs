@@ -6,7 +6,7 @@ using Fabric.Ovs.OpenFlow;
 
 namespace Fabric.Policy.Agent;
 
-/// <summary>Merges the parts of policy rules that have the same match into one flow. Only flows whose parts have changed are rebuilt.</summary>
+/// <summary>Merges policy rules' flow entries (parts) that have the same match into one flow. Only flows whose parts have changed are rebuilt.</summary>
 internal sealed class SharedFlows(DropCopies copies)
 {
     private readonly Dictionary<PersistenceId, Dictionary<FlowKey, SharedFlow>> _byOwner = [];

@@ -6,12 +6,12 @@ namespace Fabric.Policy.Agent;
 
 /// <summary>Receives peer sets (the addresses that policy selectors match) from another agent.</summary>
 /// <remarks>
-/// A running request can't be changed. A cluster member needs thousands of sets for its cluster clients, and a new one every few seconds. So the newest
+/// A running request can't be changed. An agent that relays sets to other agents needs thousands, and a new one every few seconds. So the newest
 /// sets have a small request of their own, which is merged into the main one when it has grown. Lives on the event loop.
 /// </remarks>
 /// <param name="source">Null if no other agent can be queried. The cached members then stay in effect.</param>
 /// <param name="watchedMembers">Members from this agent's own watch, which are newer than received ones; null without a watch.</param>
-/// <param name="onReceived">Called for each line about a wanted set, with its reason.</param>
+/// <param name="onReceived">Called for each received update of a wanted set, with the object change that caused it.</param>
 internal sealed class PeerSubscription(
     IPeerSource? source, Func<PeerSelector, ImmutableSortedSet<PolicyPeer>?> watchedMembers, Action<PeerSelector, string?> onReceived, TimeProvider time)
 {

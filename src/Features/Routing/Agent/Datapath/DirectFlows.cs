@@ -8,7 +8,7 @@ namespace Fabric.Routing.Agent;
 
 /// <summary>The flows for packets between nodes that travel without encapsulation.</summary>
 /// <remarks>
-/// They cross the gateway port with the source <see cref="RoutingMacs.Direct"/>, and the host only routes them. They are classified as tunnel traffic, so
+/// They cross the gateway port with the source MAC <see cref="RoutingMacs.Direct"/>, and the host only routes them. They are classified as tunnel traffic, so
 /// policies, Services and conntrack can't tell the two paths apart, and a connection can change its path at any packet.
 /// </remarks>
 public static class DirectFlows
@@ -22,7 +22,7 @@ public static class DirectFlows
         ArgumentNullException.ThrowIfNull(network);
         var (gateway, cookie) = (network.Gateway!, new Cookie(RoutingFeature.FlowKind, ownerId));
         yield return Flow(cookie, PipelineTable.Classifier, RoutingPriority.Classifier.UnknownDirect, FromUnderlay(gateway));
-        // A probe must test both directions, so a reply through the tunnel does not count.
+        // A probe (a ping that tests the direct path) must test both directions, so a reply through the tunnel does not count.
         foreach (var gatewayIp in gateway.PodCidrs.Select(GatewayEndpoint.GatewayOf))
         {
             var tunneled = Match.Any.From(network.TunnelPort).InNetwork(network).To(gatewayIp);
@@ -43,7 +43,7 @@ public static class DirectFlows
             [FlowAction.Load(RoutingLayout.Direct, 1), .. Classify(network, PacketSource.Tunnel, PipelineTable.Conntrack)]);
     }
 
-    /// <summary>Sends packets to a peer's pod CIDR directly. Replies from outside that a peer forwards have other sources, and stay in the tunnel.</summary>
+    /// <summary>Sends packets to a peer's pod CIDR directly. Forwarded replies from external hosts have other sources, and stay in the tunnel.</summary>
     public static Flow ToPeer(NetworkParameters network, Cidr localCidr, Cidr peerCidr, ulong ownerId) =>
         Send(network, Match.Any.From(localCidr).To(peerCidr), ownerId);
 

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace Fabric.Services.Agent;
 
-/// <summary>The cluster's Services as one node serves them. Used on one loop; no clock, no I/O.</summary>
+/// <summary>Computes a node's frontends (one per Service port and IP family) from Services and EndpointSlices. Not thread-safe; does no I/O.</summary>
 /// <remarks>
 /// Set all Services and EndpointSlices before the first <see cref="Update"/>, which would remove any that are missing. After that, its cost is proportional to
 /// the number of changed Services.
@@ -71,7 +71,7 @@ public sealed class ServiceTable
 
     /// <summary>Brings the node's state up to date.</summary>
     /// <param name="state">The state that the last call returned.</param>
-    /// <param name="maxServices">The maximum number of Services to process, because the loop has other work too. The rest wait for the next call.</param>
+    /// <param name="maxServices">The maximum number of Services to process, because the event loop has other work too. The rest wait for the next call.</param>
     /// <returns>The same state if nothing differs.</returns>
     public ServiceState Update(ServiceState state, int maxServices = int.MaxValue)
     {

@@ -4,9 +4,9 @@ using Fabric.Messages;
 
 namespace Fabric.VirtualIps.Agent;
 
-/// <summary>Finds the nodes that may announce each address, by its pool's selectors, the nodes' networks and labels, and its Services' endpoints.</summary>
+/// <summary>Finds the nodes that may announce each virtual IP, by its pool's selectors, the nodes' networks and labels, and its Services' endpoints.</summary>
 /// <remarks>An instance is used for one reconciliation pass.</remarks>
-/// <param name="members">Null for a node that may announce addresses; else why it may not.</param>
+/// <param name="members">Maps each cluster node to the reason why it may not announce addresses, or to null if it may.</param>
 /// <param name="nodeObjects">Null outside Kubernetes.</param>
 internal sealed class AddressCandidates(AddressObservation observed, AddressAssignments.State assignments, ImmutableSortedDictionary<NodeName, string?> members,
     ImmutableSortedDictionary<NodeName, NodeObservation>? nodeObjects, ClusterInterfaces interfaces, bool ignoresExcludeLabel)
@@ -55,7 +55,7 @@ internal sealed class AddressCandidates(AddressObservation observed, AddressAssi
         return binding is { Interfaces: null, Ports: null } ? null : binding;
     }
 
-    /// <summary>The nodes with endpoints of all Services with the policy Local. A Service that would leave no common node is ignored.</summary>
+    /// <summary>The nodes with endpoints of all Services with externalTrafficPolicy: Local. A Service that would leave no common node is ignored.</summary>
     private static ImmutableArray<NodeName>? NodesWithEndpoints(List<AddressClaim> claims, bool isV6)
     {
         ImmutableArray<NodeName>? common = null;

@@ -36,5 +36,5 @@ public interface IVirtualIpDriver
 }
 
 /// <summary>A virtual IP to configure on a host.</summary>
-/// <param name="Binding">Null: on the interface whose subnet has it, with unknown ports.</param>
+/// <param name="Binding">Its interfaces and open ports. If null, the interface whose subnet contains the address is used, and the ports are unknown.</param>
 public sealed record VirtualIp(IpAddress Address, AddressBinding? Binding = null);

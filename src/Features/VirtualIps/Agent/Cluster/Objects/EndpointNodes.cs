@@ -7,7 +7,7 @@ using Microsoft.Extensions.Logging;
 namespace Fabric.VirtualIps.Agent;
 
 /// <summary>Tracks which nodes have endpoints of each Service. A cluster has many EndpointSlices, so the watch starts only on first use.</summary>
-/// <remarks>Used on one loop.</remarks>
+/// <remarks>Not thread-safe; use it on one event loop.</remarks>
 internal sealed class EndpointNodes(IKubernetesApi api, TimeProvider time, ILogger log)
 {
     private readonly Informer<EndpointSliceObject, Slice?> _slices = new(api, EndpointSliceObject.Resource, ObjectQuery.All, Slice.ForService, time, log);
