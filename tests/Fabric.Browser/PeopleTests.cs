@@ -45,7 +45,7 @@ public sealed partial class PeopleTests(MadeUpPage made)
         await using var window = await made.Page.OpenAsync();
         await window.TestAsync("link", async page =>
         {
-            await page.GetByRole(AriaRole.Button, new() { Name = "Go to the marked event before" }).ClickAsync();
+            await page.GetByRole(AriaRole.Button, new() { Name = "Go to the previous marked event" }).ClickAsync();
             await Expect(page).ToHaveURLAsync(Moment);
             await page.GetByRole(AriaRole.Link, new() { Name = "Pods", Exact = true }).ClickAsync();
             // The map has a link of the pod's name too.

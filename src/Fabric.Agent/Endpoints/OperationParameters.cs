@@ -103,7 +103,7 @@ public sealed class OperationParameters(IQueryCollection query)
         if (lengths.Length > Math.Max(1, cidrs.Length))
             _fault ??= new AdminError("'blockPrefixLength' must have at most one number for each subnet", "blockPrefixLength", Text("blockPrefixLength"), []);
         if (gateways.GroupBy(g => g.IsV6).Any(g => g.Count() > 1) || gateways.Any(g => !cidrs.Any(c => c.IsV6 == g.IsV6)))
-            _fault ??= new AdminError("'gateway' is one address for each subnet", "gateway", Text("gateway"), []);
+            _fault ??= new AdminError("'gateway' must have one address for each subnet", "gateway", Text("gateway"), []);
         if (excluded.Any(e => !cidrs.Any(c => c.IsV6 == e.IsV6)))
             _fault ??= new AdminError("'exclude' has addresses of an IP family for which there is no subnet", "exclude", Text("exclude"), []);
         return

@@ -31,16 +31,16 @@ internal static class NetworkCreation
         if (create.Vni is { } chosen)
         {
             if (chosen == Vni.Bfd)
-                return Decision.Reject(RejectionCode.VniInUse, $"VNI {chosen} is reserved for BFD: choose another, or none");
+                return Decision.Reject(RejectionCode.VniInUse, $"VNI {chosen} is reserved for BFD: choose another VNI, or omit it");
             if (chosen.IsReserved)
             {
                 return Decision.Reject(RejectionCode.VniInUse,
-                    $"VNI {chosen} is reserved for Fabric's own packets, as all from {Vni.FirstReserved} to {Vni.LastReserved} are: choose another, or none");
+                    $"VNI {chosen} is reserved for Fabric's own packets, as all from {Vni.FirstReserved} to {Vni.LastReserved} are: choose another VNI, or omit it");
             }
             if (chosen == create.DefaultVni)
-                return Decision.Reject(RejectionCode.VniInUse, $"VNI {chosen} is the default network's: choose another, or none");
+                return Decision.Reject(RejectionCode.VniInUse, $"VNI {chosen} is the default network's: choose another VNI, or omit it");
             if (state.Networks.Values.FirstOrDefault(n => n.Vni == chosen) is { } other)
-                return Decision.Reject(RejectionCode.VniInUse, $"VNI {chosen} is network {other.Name}'s: choose another, or none");
+                return Decision.Reject(RejectionCode.VniInUse, $"VNI {chosen} is network {other.Name}'s: choose another VNI, or omit it");
             return Accept(chosen, isChosen: true);
         }
         // Automatic VNIs are never reused, so that packets from a node that missed a network's deletion reach no other network.
@@ -63,7 +63,7 @@ internal static class NetworkCreation
         if (subnets.Length == 0)
             return "it needs a subnet";
         if (subnets.GroupBy(s => s.Cidr.IsV6).FirstOrDefault(g => g.Count() > 1) is { } sameFamily)
-            return $"it can have one subnet of a family, not {string.Join(" and ", sameFamily.Select(s => s.Cidr))}";
+            return $"it can have only one subnet per IP family, not {string.Join(" and ", sameFamily.Select(s => s.Cidr))}";
         return subnets.Select(SubnetRules.Validate).FirstOrDefault(f => f is not null);
     }
 }

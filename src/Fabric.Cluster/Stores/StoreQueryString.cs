@@ -13,7 +13,7 @@ internal static class StoreQueryString
             if (pair is not [var key, { Length: > 0 } value])
                 return $"{pair[0]} has no value";
             if (!values.TryAdd(key, Uri.UnescapeDataString(value)))
-                return $"{key} is there twice";
+                return $"{key} is specified twice";
         }
         return null;
     }

@@ -63,7 +63,7 @@ public sealed class AddressCauses(NodeHistory history)
     private static string? LocalRole(BridgeEvent.BridgeConfigured bridge, IpAddress address)
     {
         if (bridge.Vteps.Contains(address))
-            return "this node's own address, at which its tunnels end";
+            return "this node's own tunnel endpoint (VTEP)";
         if (ReservedRole(bridge.PodCidrs, address) is { } reserved)
             return $"{reserved} this node's block";
         return LocalNodeAddresses.Of(bridge).Contains(address) ? "this node's own address" : null;

@@ -100,7 +100,7 @@ internal sealed class S3Store : IObjectStore
         catch (Exception e) when (!cancellationToken.IsCancellationRequested
             && e is AmazonServiceException or AmazonClientException or HttpRequestException or IOException or TimeoutException or OperationCanceledException)
         {
-            var reason = e is OperationCanceledException ? $"there is no answer within {s_timeout.TotalSeconds:0} s" : e.Message;
+            var reason = e is OperationCanceledException ? $"timed out after {s_timeout.TotalSeconds:0} s" : e.Message;
             throw new ArchiveException(HttpStatusCode.ServiceUnavailable, $"it can't {operation} in the bucket {_bucket}: {reason}", e);
         }
     }

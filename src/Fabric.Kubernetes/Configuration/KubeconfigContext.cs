@@ -109,7 +109,7 @@ internal sealed class KubeconfigContext
         if (_user.Text("as") is { } user)
             headers.Add(("Impersonate-User", user));
         else if (headers.Count > 0)
-            throw new FormatException("as-groups, as-uid and as-user-extra need a user name in the field as");
+            throw new FormatException("as-groups, as-uid and as-user-extra need a user name in the field 'as'");
         return [.. headers.Select(header => (header.Name, HeaderValue($"the value for {header.Name}", header.Value)))];
     }
 

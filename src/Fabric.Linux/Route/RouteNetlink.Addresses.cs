@@ -19,8 +19,7 @@ public sealed partial class RouteNetlink
 
     /// <summary>Deletes an address.</summary>
     /// <returns>False when the link did not have it.</returns>
-    public bool DeleteAddress(InterfaceAddress address) => TryDelete(
-        AddressMessage.Delete, $"delete address {Describe(address)} of link {address.LinkIndex}",
+    public bool DeleteAddress(InterfaceAddress address) => TryDelete(AddressMessage.Delete, $"delete address {Describe(address)} of link {address.LinkIndex}",
         writer => AddressMessage.Write(writer, address));
 
     /// <summary>Lists addresses of both families, of one link or (0) of all.</summary>

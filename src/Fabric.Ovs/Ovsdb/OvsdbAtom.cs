@@ -47,7 +47,7 @@ public readonly struct OvsdbAtom : IEquatable<OvsdbAtom>, IComparable<OvsdbAtom>
     {
         ArgumentNullException.ThrowIfNull(value);
         if (value.Contains('\0', StringComparison.Ordinal))
-            throw new ArgumentException("OVSDB strings hold no NUL.", nameof(value));
+            throw new ArgumentException("OVSDB strings must not contain NUL.", nameof(value));
         return new(OvsdbAtomKind.String, text: value);
     }
 

@@ -70,7 +70,7 @@ public sealed class NetworkObjectTests
     });
 
     [Theory]
-    [InlineData("blue", "10.9.0.0/24", 1, "False VniInUse 1: VNI 1 is the default network's: choose another, or none")]
+    [InlineData("blue", "10.9.0.0/24", 1, "False VniInUse 1: VNI 1 is the default network's: choose another VNI, or omit it")]
     [InlineData("default", "10.9.0.0/24", 0, "False Invalid 1: 'default' is the default network, which every cluster has: choose another name")]
     [InlineData("blue", "127.0.0.0/24", 0, "False Invalid 1: network blue: 127.0.0.0/24 overlaps 127.0.0.0/8, which is not for pods' addresses (RFC 6890)")]
     [InlineData("blue", "", 0, "False Invalid 1: spec.subnets is unreadable")]

@@ -76,7 +76,7 @@ public sealed class VirtualNetworksTests
     public void A_network_has_one_subnet_per_family_which_contains_its_exclusions()
     {
         Assert.StartsWith("network-invalid: network blue: it needs a subnet", Create("blue", 0, []), StringComparison.Ordinal);
-        Assert.StartsWith("network-invalid: network blue: it can have one subnet of a family",
+        Assert.StartsWith("network-invalid: network blue: it can have only one subnet per IP family",
             Create("blue", 0, Subnet("10.8.0.0/24", 26), Subnet("10.9.0.0/24", 26)), StringComparison.Ordinal);
         Assert.StartsWith("network-invalid: network blue: excluded addresses must be in 10.9.0.0/24, not 10.8.0.0/32",
             Create("blue", 0, Subnet("10.9.0.0/24", 26, "10.8.0.0/32")), StringComparison.Ordinal);

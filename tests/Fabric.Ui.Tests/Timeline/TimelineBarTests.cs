@@ -63,9 +63,9 @@ public sealed class TimelineBarTests : BunitContext, IAsyncLifetime
     {
         var timeline = Render<TimelineBar>();
 
-        await timeline.ActAsync("[aria-label='Go to the marked event before']", e => e.Click());
+        await timeline.ActAsync("[aria-label='Go to the previous marked event']", e => e.Click());
         timeline.WaitForAssertion(() => Assert.Equal(History.Tests.Story.Start.AddSeconds(130), State.At));
-        await timeline.ActAsync("[aria-label='Go to the marked event before']", e => e.Click());
+        await timeline.ActAsync("[aria-label='Go to the previous marked event']", e => e.Click());
 
         timeline.WaitForAssertion(() => Assert.Equal(History.Tests.Story.Start.AddMilliseconds(125_040), State.At));
     }

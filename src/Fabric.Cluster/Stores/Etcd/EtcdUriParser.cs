@@ -57,7 +57,7 @@ internal static class EtcdUriParser
             if (ParseEndpoint(part, out var endpoint) is { } fault)
                 return $"endpoint '{part}' {fault}";
             if (endpoints.Contains(endpoint))
-                return $"endpoint '{part}' is there twice";
+                return $"endpoint '{part}' is specified twice";
             endpoints = endpoints.Add(endpoint);
         }
         return null;
@@ -67,7 +67,7 @@ internal static class EtcdUriParser
     {
         endpoint = new EtcdEndpoint("", 0);
         if (text.Contains("://", StringComparison.Ordinal))
-            return "must be HOST:PORT without a scheme of its own; ca=PATH chooses TLS";
+            return "must be HOST:PORT without http:// or https://; set ca=PATH to enable TLS";
         if (text.Contains('/'))
             return "must be HOST:PORT without a path; the keys' prefix goes into prefix=/PATH";
         var colon = text.LastIndexOf(':');

@@ -27,7 +27,7 @@ internal static class KubernetesUriParser
     private static string? Validate(Dictionary<string, string> values)
     {
         if (values.TryGetValue("namespace", out var ns) && !IsLabel(ns))
-            return $"namespace={ns}: it must be at most 63 of a to z, 0 to 9 and '-', and begin and end without '-'";
+            return $"namespace={ns}: it must be at most 63 lowercase letters, digits or '-', and not begin or end with '-'";
         if (values.TryGetValue("kubeconfig", out var path) && !path.StartsWith('/'))
             return $"kubeconfig={path}: the path must be absolute";
         return values.ContainsKey("context") && !values.ContainsKey("kubeconfig")

@@ -104,7 +104,7 @@ internal sealed partial class MetalLbBgp(ILookup<string?, MetalLbObject> objects
             warnings.Add($"peer {peer}: keepaliveTime becomes {hold / 3}s, a third of the holdTime");
         return (hold > 0 ? hold : keepalive > 0 ? 3 * keepalive : null) switch
         {
-            < 3 or > ushort.MaxValue => throw new FormatException($"its hold time is not from 3s to {ushort.MaxValue}s"),
+            < 3 or > ushort.MaxValue => throw new FormatException($"its holdTime must be between 3s and {ushort.MaxValue}s"),
             var seconds => seconds,
         };
     }

@@ -16,7 +16,7 @@ public sealed class PolicyRoutes(EventLoop loop, NodeReader reader, IPolicyDryRu
     /// <summary>The API server accepts objects of up to 1.5 MiB, and a file may contain several.</summary>
     private const int MaxPolicyBytes = 8 * 1024 * 1024;
 
-    private const string DisabledMessage = "this agent follows no policies: it runs without the Kubernetes API, or with --network-policy off";
+    private const string DisabledMessage = "this agent enforces no policies: it runs without the Kubernetes API, or with --network-policy off";
 
     public IEnumerable<AdminRoute> Routes =>
     [

@@ -14,7 +14,7 @@ internal sealed class RoutingStatus(NodeOptions options, RoutingController contr
         if (options.RoutingMode == RoutingMode.Tunnel)
         {
             return status.State.Bridge.Configured?.DirectMtuBytes is null ? status
-                : status.WithConditions(controller.Fault ?? "this node returns to tunnels: it accepts direct packets until all agents have been up for a while");
+                : status.WithConditions(controller.Fault ?? "this node is switching back to tunnels: it accepts direct packets until all agents have been up for a while");
         }
         var paths = status.State.Routing.Paths.Values.ToLookup(path => path.Kind);
         var fault = controller.Fault ?? Explain([.. paths[PathKind.Fallback]]);

@@ -41,7 +41,7 @@ internal sealed class ChainNeighborFlusher(NodeProjection projection, Reconciler
                 {
                     if (port.Request is { Virtual: { } virtualPort } request && changed.TryGetValue(virtualPort.Network, out var addresses)
                         && await Task.Run(() => Delete(request.Sandbox, request.Attachment.IfName, addresses), cancellationToken) is { } fault)
-                        log.LogWarning("pod {Pod} may reach its chain up to a minute late, because its neighbor entries can't be deleted: {Reason}",
+                        log.LogWarning("pod {Pod} may take up to a minute to use its service chain, because its neighbor entries can't be deleted: {Reason}",
                             request.Pod, fault);
                 }
             }
