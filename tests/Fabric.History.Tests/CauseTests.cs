@@ -92,7 +92,7 @@ public sealed class CauseTests
     [InlineData("10.244.1.1", "the gateway of this node's block", "node node-a is up")]
     [InlineData("10.244.1.2", "the node itself, as its pods see it", "node node-a is up")]
     [InlineData("10.244.1.9", "free: it is in this node's block 10.244.1.0/24", "node node-a is up")]
-    [InlineData("192.0.2.10", "this node's own address", "node node-a is up")]
+    [InlineData("192.0.2.10", "this node's own tunnel endpoint", "node node-a is up")]
     [InlineData("192.0.2.11", "node node-b's tunnel endpoint", "node node-b is up")]
     [InlineData("10.244.2.17", "in node node-b's block 10.244.2.0/24", "node node-b is up")]
     [InlineData("10.244.77.1", "no pod has 10.244.77.1: it is in the cluster CIDR 10.244.0.0/16", null)]

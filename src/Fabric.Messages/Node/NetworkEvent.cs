@@ -29,7 +29,7 @@ public abstract record NetworkEvent : IEvent
     {
         public override NetworkName Network { get; init; } = Network;
 
-        /// <summary>Interned with this event, so that a flow's cookie can be resolved to its stream.</summary>
+        /// <summary>The journal's string table entries for this event. They map the ID in a flow's cookie to its stream.</summary>
         [JsonIgnore]
         public ImmutableArray<(long Id, string Text)> Texts
         {

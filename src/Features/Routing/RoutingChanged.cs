@@ -14,7 +14,7 @@ public sealed record RoutingChanged(RoutingMode Mode, ImmutableArray<PeerRoute> 
 {
     public const string StreamKind = "node-routing";
 
-    /// <summary>Interned with this event, so that a flow's cookie can be resolved to its stream.</summary>
+    /// <summary>The journal's string table entries for this event. They map the ID in a flow's cookie to its stream.</summary>
     [JsonIgnore]
     public ImmutableArray<(long Id, string Text)> Texts => [(CookieCause.Of(Source).Id, CookieCause.Of(Source).Text)];
 

@@ -61,7 +61,7 @@ public sealed class ListeningPortScanner(
 
     private async Task ScanAsync(CancellationToken cancellationToken)
     {
-        var stalled = _policies.AwaitingPortScan.ToDictionary(w => w.Flow, w => w.Attachment);
+        var stalled = _policies.AwaitingListeningPorts.ToDictionary(w => w.Flow, w => w.Attachment);
         if (stalled.Count > 0)
         {
             try

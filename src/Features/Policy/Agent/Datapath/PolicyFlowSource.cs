@@ -20,7 +20,7 @@ public sealed class PolicyFlowSource(DropCopies copies) : IFlowSource, IRefusalS
     public ImmutableDictionary<AttachmentId, PodListeningPorts> ListeningPorts { get; set; } = ImmutableDictionary<AttachmentId, PodListeningPorts>.Empty;
 
     /// <summary>The flows that drop mid-stream packets until the pod is in <see cref="ListeningPorts"/>, each with the pod's attachment.</summary>
-    public IEnumerable<(FlowKey Flow, AttachmentId Attachment)> AwaitingPortScan => _plan?.AwaitingPortScan ?? [];
+    public IEnumerable<(FlowKey Flow, AttachmentId Attachment)> AwaitingListeningPorts => _plan?.AwaitingListeningPorts ?? [];
 
     /// <summary>
     /// For each rule with a domain name, the conjunctive match flow that recognizes already accepted connections by their conntrack label. The flows for

@@ -56,8 +56,8 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
         return builder.ToImmutable();
     }
 
-    /// <summary>See <see cref="PolicyFlowSource.AwaitingPortScan"/>.</summary>
-    public IEnumerable<(FlowKey Flow, AttachmentId Attachment)> AwaitingPortScan =>
+    /// <summary>See <see cref="PolicyFlowSource.AwaitingListeningPorts"/>.</summary>
+    public IEnumerable<(FlowKey Flow, AttachmentId Attachment)> AwaitingListeningPorts =>
         from pod in _pods
         where pod.Value.ListeningPorts is null
         from part in pod.Value.Parts
