@@ -41,7 +41,7 @@ internal static class ReplayView
 
     public static void WriteScratchSwitch(ScratchSwitchInfo s, DateTimeOffset now, TextWriter output)
     {
-        output.Write($"{s.Bridge} as event #{s.Ordering} left it, {Humanize.Time(s.Time, now)}: "
+        output.Write($"{s.Bridge} after event #{s.Ordering}, {Humanize.Time(s.Time, now)}: "
             + $"{s.Flows} flows, {s.Ports} ports, in {s.Folder}\n\n");
         foreach (var command in s.Commands)
             output.Write($"{command}\n");

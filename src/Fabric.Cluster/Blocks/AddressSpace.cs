@@ -31,7 +31,7 @@ public sealed class AddressSpace(ImmutableArray<NetworkSubnet> subnets, IEnumera
         if (subnets.FirstOrDefault(s => s.Cidr.Contains(address)) is not { } subnet)
             return new Rejection(RejectionCode.AddressOutOfRange, $"it is not in {string.Join(", ", subnets.Select(s => s.Cidr))}");
         if (subnet.IsReserved(address))
-            return new Rejection(RejectionCode.AddressReserved, $"it is the gateway, excluded, or the first or last of {subnet.Cidr}");
+            return new Rejection(RejectionCode.AddressReserved, $"it is the gateway, an excluded address, or the first or last address of {subnet.Cidr}");
         if (owners.Where(owner => owner.Block.Contains(address)).ToList() is [var (block, node), ..])
             return new Rejection(RejectionCode.AddressInUse, $"it is in {block}, node {node}'s block");
         return quarantined.FirstOrDefault(r => r.Key.Contains(address) && r.Value.Uid != nodeUid) is { Value: not null, Key: var released }

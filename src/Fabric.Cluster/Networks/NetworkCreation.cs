@@ -35,7 +35,7 @@ internal static class NetworkCreation
             if (chosen.IsReserved)
             {
                 return Decision.Reject(RejectionCode.VniInUse,
-                    $"VNI {chosen} is reserved for Fabric's own packets, as all from {Vni.FirstReserved} to {Vni.LastReserved} are: choose another VNI, or omit it");
+                    $"VNI {chosen} is reserved for Fabric's own packets (VNIs {Vni.FirstReserved} to {Vni.LastReserved}): choose another VNI, or omit it");
             }
             if (chosen == create.DefaultVni)
                 return Decision.Reject(RejectionCode.VniInUse, $"VNI {chosen} is the default network's: choose another VNI, or omit it");
@@ -49,7 +49,7 @@ internal static class NetworkCreation
             next++;
         return next >= Vni.Bfd.Value
             ? Decision.Reject(RejectionCode.VnisExhausted,
-                $"every VNI from {FirstVni} to {Vni.Bfd.Value - 1} has been assigned once: choose one that is free now")
+                $"every VNI from {FirstVni} to {Vni.Bfd.Value - 1} has been assigned before: specify a VNI that is no longer in use")
             : Accept(new Vni(next), isChosen: false);
 
         Decision Accept(Vni vni, bool isChosen) => Decision.AcceptAndReply(

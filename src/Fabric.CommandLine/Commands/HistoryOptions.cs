@@ -105,7 +105,7 @@ public sealed class HistoryOptions
     public static void RequireLocalNode(ParseResult parsed)
     {
         if (FetchedJournals.AreRequested(parsed))
-            throw new CommandException(ExitCode.Usage, "this command works on its own node only: run it there, without --node and --all-nodes");
+            throw new CommandException(ExitCode.Usage, "this command only works locally: run it on the node, without --node and --all-nodes");
         if (IsAgentRemote(parsed))
             throw new CommandException(ExitCode.Usage, "this command must run on the node, which needs the right to exec into an agent's pod");
     }

@@ -42,7 +42,7 @@ public sealed partial class JournalCheck
     {
         _hasGaps = true;
         var isSingleEvent = first >= last;
-        Report("event", isSingleEvent ? first : null, isSingleEvent ? $"the event is {problem}" : $"the events to #{last} are {problem}", ordering: first);
+        Report("event", isSingleEvent ? first : null, isSingleEvent ? $"the event is {problem}" : $"events up to #{last} are {problem}", ordering: first);
     }
 
     private void CheckEvent(long ordering)

@@ -63,7 +63,7 @@ internal sealed class EvidenceServer(
     private async Task ListPodsAsync(AdminRequest request)
     {
         if (request["namespace"] is not { } ns || !ns.All(letter => char.IsAsciiLetterOrDigit(letter) || letter == '-'))
-            throw new AdminException(400, "namespace must be the name of a namespace", "namespace", request["namespace"]);
+            throw new AdminException(400, "namespace must be a valid namespace name", "namespace", request["namespace"]);
         try
         {
             var pods = await loop.RunAsync(() => ReadPodsAsync(ns, request.Aborted));

@@ -36,13 +36,13 @@ internal sealed class ModeSelector(NodeParameters node, NodeProjection projectio
             : NodeList.Describe(projection.State.Tunnels.Keys.Where(peer => current.SessionWith(peer) is null)) is { } plain
                 ? $"packets to {plain} are not encrypted"
             : NodeList.Describe(cluster.AbsentMembers) is { } absent ? $"no agent runs on {absent}"
-            : projection.State.Bridge.Configured?.DirectMtuBytes is not null ? "this node still accepts direct packets"
+            : projection.State.Bridge.Configured?.DirectMtuBytes is not null ? "this node still accepts unencrypted packets from direct routing"
             : null;
         if (blocker is not null)
             _readySince = time.GetTimestamp();
         var delay = node.Options.Encryption.StrictDelay;
         _canBeStrict = blocker is null && time.GetElapsedTime(_readySince) >= delay;
-        return _canBeStrict ? null : blocker ?? $"it begins when all nodes have encrypted for {delay.TotalSeconds:0} s";
+        return _canBeStrict ? null : blocker ?? $"it begins when encryption has been active on all nodes for {delay.TotalSeconds:0} s";
     }
 
     private string? DisableBlocker(EncryptionState current, ClusterKeys.State? keys)
@@ -50,6 +50,6 @@ internal sealed class ModeSelector(NodeParameters node, NodeProjection projectio
         if (keys is null)
             return current.Mode == EncryptionMode.Off ? null : "the cluster store has not been read";
         var strict = NodeList.Describe(keys.Members.Where(m => m.Value.Published.IsStrict && m.Key != node.Options.NodeName).Select(m => m.Key));
-        return strict is null ? null : $"strict mode is on at {strict}";
+        return strict is null ? null : $"strict mode is still enabled on {strict}";
     }
 }

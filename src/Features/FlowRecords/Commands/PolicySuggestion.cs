@@ -176,7 +176,7 @@ internal sealed record PolicySuggestion(ImmutableArray<JsonObject> Policies, Imm
         if (sides.Where(side => side.IsMasqueraded).ToArray() is [_, ..] masqueraded)
         {
             var remedy = masqueraded.All(side => side.Flow.Source.Kind == TrafficEndKind.Pod)
-                ? "Only pods used it that way. If they use the ClusterIP instead, a policy can select them"
+                ? "All such clients in the flow records are pods. If they use the ClusterIP instead, a policy can select them"
                 : "With externalTrafficPolicy: Local, a policy can name the clients";
             note($"{sides[0].Flow.PortName} is open to every client of a node port or load balancer, because nodes masquerade them. The rule allows "
                 + (isPublic ? "all addresses" : "the current nodes, and must be extended for a new one")

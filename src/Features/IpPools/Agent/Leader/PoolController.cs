@@ -69,7 +69,7 @@ internal sealed class PoolController(LeaderTerm term, PoolWatch poolWatch, IKube
                 return retry;
             // The object can be missing after a restore of etcd.
             if (use is not null && poolWatch.Find(pool.Name) is null)
-                term.ReportFault($"{pool} has no object, and stays in effect while it is in use: apply the object again");
+                term.ReportFault($"{pool} is missing from the Kubernetes API, but stays in effect while it is in use: apply its manifest again");
         }
         return null;
     }

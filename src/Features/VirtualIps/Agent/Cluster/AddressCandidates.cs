@@ -88,7 +88,7 @@ internal sealed class AddressCandidates(AddressObservation observed, AddressAssi
         if (pool is { Interfaces: { IsEmpty: false } names })
         {
             return nics is null ? "its agent runs an earlier release"
-                : nics.Value.Any(i => i.HasLink && names.Contains(i.Name)) ? null : $"it has no interface {string.Join(" or ", names)} with a link";
+                : nics.Value.Any(i => i.HasLink && names.Contains(i.Name)) ? null : $"it has no interface {string.Join(" or ", names)} whose link is up";
         }
         // A pool outside of all subnets is routed to the underlay. A node whose interfaces are unknown keeps its addresses during an upgrade.
         if (subnet is not { } network || nics is null)
