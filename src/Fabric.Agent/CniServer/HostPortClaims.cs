@@ -51,7 +51,7 @@ internal sealed class HostPortClaims(NodeProjection projection, Func<CniSettings
         if (request.Configuration.VirtualNetwork is { } network)
         {
             return CniErrors.InvalidConfiguration(
-                Key, string.Join(", ", ports), $"absent on virtual network {network}: the node does not reach its pods", request.Correlation);
+                Key, string.Join(", ", ports), $"absent on virtual network {network}: hostPorts can't reach pods on that network", request.Correlation);
         }
         if (ports.FirstOrDefault(p => p.Address is { } address && !settings().Pools.Any(pool => Port.IsPoolOf(pool, address))) is { Address: { } hostIp })
         {

@@ -24,7 +24,7 @@ public sealed class StateMetrics : IMetricSource
         metrics.Set("fabric_reconcile_lag_events", "Journal events that are not applied to ports and flows yet.",
             Math.Max(0, state.Ordering - status.ReconciledOrdering));
         metrics.Set("fabric_switch_connected", "1 while the session with Open vSwitch is up.", status.SwitchConnected);
-        metrics.Set("fabric_mailbox_depth_max", "The deepest mailbox of all entities.", status.MailboxDepth);
+        metrics.Set("fabric_mailbox_depth_max", "The length of the longest message queue of any entity actor.", status.MailboxDepth);
         metrics.Set("fabric_actors", "The entities' actors: alive, or stopped and taking no commands.", "state",
             [("alive", status.ActorsAlive), ("stopped", status.ActorsStopped.Count())]);
         metrics.Set("fabric_peers", "Peers that packets are tunnelled to.", state.Tunnels.Count);

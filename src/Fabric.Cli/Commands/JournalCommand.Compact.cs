@@ -61,8 +61,8 @@ internal sealed partial class JournalCommand
         var (_, status) = await agent.GetAsync(AdminPaths.Status, AdminJson.Default.StatusResult, cancellationToken);
         if (status.Journal.Path != path)
         {
-            throw new CommandException(ExitCode.Failure,
-                $"{lockError}, and the agent at {parsed.GetValue(common.AdminSocket)} writes {status.Journal.Path}: set --admin-socket to the lock holder's");
+            throw new CommandException(ExitCode.Failure, $"{lockError}, and the agent at {parsed.GetValue(common.AdminSocket)} writes {status.Journal.Path}: "
+                + "set --admin-socket to the socket of the agent that holds the lock");
         }
         return (await agent.PostAsync(
             AdminPaths.CompactJournal + query, AdminJson.Default.AdminOperationResult, cancellationToken, CompactTimeout)).Answer;

@@ -51,7 +51,7 @@ public sealed class FlowFinder(NodeHistory history)
         var message = query.Cookie switch
         {
             null => "Fabric programmed no such flow",
-            { } cookie when Cookie.TryRead(cookie, out _) => $"0x{cookie:x} looks like one of Fabric's cookies, but this journal knows no cause for it",
+            { } cookie when Cookie.TryRead(cookie, out _) => $"0x{cookie:x} looks like one of Fabric's cookies, but this journal has no record of its owner",
             { } cookie => $"0x{cookie:x} is not one of Fabric's cookies, which begin with 0xf",
         };
         return message + (isDrift ? "" : "; the journal has no record of another program adding it either");

@@ -22,7 +22,7 @@ public sealed record StreamRebuilt(NodeName Node, RebuildCause Cause, DateTimeOf
         RebuildCause.Deleted => "the stored data was deleted",
         RebuildCause.RolledBack => "the latest events were lost, as after a restore from a backup",
         RebuildCause.Incomplete => "some of the stored data was deleted",
-        _ => "the node's journal has the same numbers from an earlier cluster store",
+        _ => "the node's journal already has these sequence numbers from an earlier cluster store",
     };
 }
 

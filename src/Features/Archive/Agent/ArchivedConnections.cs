@@ -34,7 +34,7 @@ internal sealed class ArchivedConnections(ServerConnection server, TimeProvider 
         catch (Exception e) when (e is ArchiveException or JsonException or IOException or OperationCanceledException
             && !cancellationToken.IsCancellationRequested)
         {
-            log.LogWarning("a policy test lacks the connections of archived nodes: {Reason}", e.Message);
+            log.LogWarning("a policy test is incomplete, because archived nodes' connections can't be read: {Reason}", e.Message);
         }
 
         return results;

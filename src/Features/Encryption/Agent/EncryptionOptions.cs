@@ -29,9 +29,9 @@ public sealed record EncryptionOptions(EncryptionMode Mode, int Port, TimeSpan? 
 
     public static OptionSpec[] Specs =>
     [
-        new("encryption", "off|wireguard", "Encrypt pod traffic between nodes. It is tunneled then, in every routing mode.", "off"),
+        new("encryption", "off|wireguard", "Encrypt pod traffic between nodes. Encrypted traffic is tunneled in every routing mode.", "off"),
         new("encryption-strict", "on|off", "Drop pod traffic between nodes that is not encrypted.", "off"),
-        new("encryption-strict-delay", "DURATION", "How long all nodes of a running cluster must have encrypted before strict mode begins.", "30s"),
+        new("encryption-strict-delay", "DURATION", "How long encryption must be active on all nodes of a running cluster before strict mode begins.", "30s"),
         new("wireguard-port", "PORT", "The first of WireGuard's four UDP ports.", $"{DefaultPort}"),
         new("wireguard-key-lifetime", "AGE|off", "The age at which this node replaces its WireGuard key.", "30d"),
         new("wireguard-key-overlap", "DURATION", "How long an old key must be without handshakes before it is deleted. "
@@ -59,7 +59,7 @@ public sealed record EncryptionOptions(EncryptionMode Mode, int Port, TimeSpan? 
         if (IsOn && !DatapathTypes.IsKernel(options.DatapathType))
             values.Fail("encryption", "the userspace datapath bypasses the kernel's WireGuard; set --datapath-type system");
         if (IsOn && options.OverlayPort >= Port && options.OverlayPort <= LastPort)
-            values.Fail("wireguard-port", $"WireGuard needs the ports {Port} to {LastPort}, and the overlay has {options.OverlayPort}");
+            values.Fail("wireguard-port", $"WireGuard needs the ports {Port} to {LastPort}, but the overlay uses port {options.OverlayPort}");
         if (Mode == EncryptionMode.Strict && options.HasForeignPeers)
             values.Fail("encryption-strict", "nodes that run flannel or k-vswitch can't encrypt; finish the migration first");
     }

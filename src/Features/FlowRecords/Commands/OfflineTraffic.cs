@@ -22,7 +22,7 @@ public sealed class OfflineTraffic : IDisposable
         foreach (var (index, path) in paths.Index())
         {
             if (Path.GetFileName(path) == TrafficFile.Name)
-                throw new CommandException(ExitCode.Usage, $"{path} does not name its node: give the journal beside it, and both are read");
+                throw new CommandException(ExitCode.Usage, $"{path} can't be read without its journal: specify the journal in the same directory instead");
             foreach (var journal in SupportBundle.IsSupportBundle(path)
                 ? await SupportBundle.UnpackJournalsAsync(path, Path.Combine(_unpacked.Value.FullName, $"{index}"), cancellationToken) : [path])
             {

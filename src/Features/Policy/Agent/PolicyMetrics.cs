@@ -20,13 +20,13 @@ internal sealed class PolicyMetrics(NodeReader reader, PolicyStatistics? statist
         // "Closed" pods are isolated because the policies that select them are not known yet.
         var closed = policies.Pods.Values.Count(p => p.AwaitsPolicies);
         ChangeSeconds(metrics).Publish();
-        metrics.Set("fabric_policy_pods", "Pods of this node that policies select, or that are closed until it is known.", "state",
+        metrics.Set("fabric_policy_pods", "Pods of this node that policies select, or that are closed (isolated) until their policies are known.", "state",
             [("selected", policies.Pods.Count - closed), ("closed", closed)]);
         metrics.Set("fabric_policy_rules", "Policy rules that apply to pods of this node.", policies.Rules.Count);
-        metrics.Set("fabric_policy_sets", "Sets of addresses that these rules name.", policies.Sets.Count);
-        metrics.Set("fabric_policy_peers", "Addresses in these sets.", policies.Sets.Values.Sum(s => s.Count));
+        metrics.Set("fabric_policy_sets", "Address sets that this node's policy rules refer to.", policies.Sets.Count);
+        metrics.Set("fabric_policy_peers", "Addresses in the address sets of this node's policy rules.", policies.Sets.Values.Sum(s => s.Count));
         var followerStatus = await reader.OnLoopAsync(() => Task.FromResult(follower?.GetStatus()), cancellationToken);
-        metrics.Set("fabric_policy_watches_pods", "1 if this agent watches all pods of the cluster, for itself or for the others.",
+        metrics.Set("fabric_policy_watches_pods", "1 if this agent watches all pods of the cluster, for itself or for other agents.",
             followerStatus?.WatchesPods == true);
         metrics.Set("fabric_policy_faults", "Fields of the cluster's policies that are invalid or not supported.", followerStatus?.Faults.Length ?? 0);
         if (statistics is not null

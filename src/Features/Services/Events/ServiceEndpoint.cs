@@ -28,7 +28,7 @@ public readonly record struct ServiceEndpoint(IpAddress Address, ushort Port, En
 
     public static ServiceEndpoint Parse(ReadOnlySpan<char> s, IFormatProvider? provider = null) => TryParse(s, provider, out var result)
         ? result
-        : throw new FormatException($"'{s}' is not ADDRESS:PORT, followed by nothing, local or only-local, and terminating");
+        : throw new FormatException($"'{s}' is not ADDRESS:PORT [local|only-local] [terminating]");
 
     public static bool TryParse(ReadOnlySpan<char> s, IFormatProvider? provider, out ServiceEndpoint result)
     {

@@ -30,7 +30,7 @@ internal sealed class OvsPortLocator(NodeProjection projection, IUserBridges bri
             if (name is null)
             {
                 return (null, CniErrors.InvalidConfiguration("bridge", null,
-                    $"the bridge for {ovs.DeviceId}, because none has its NIC's device {string.Join(" or ", function!.Uplinks)} as a port",
+                    $"the bridge for {ovs.DeviceId}, because no bridge has its uplink {string.Join(" or ", function!.Uplinks)} as a port",
                     request.Correlation));
             }
             var fabricBridge = settings().Bridge;

@@ -30,7 +30,7 @@ internal abstract record PoolChoice
             && ChooseFrom(pending.Select(o => o.Pool!).UnionBy(active, pool => pool.Name), pod, requested) is var nextChoice && nextChoice != currentChoice)
         {
             var awaited = pending.Find(o => o.Name == (nextChoice as Chosen)?.Pool.Name) ?? pending[0];
-            var reason = awaited.Ready is { IsTrue: false } ready ? ready.Message : "fabric status shows whether the leader and the cluster store work";
+            var reason = awaited.Ready is { IsTrue: false } ready ? ready.Message : "check the leader and the cluster store with fabric status";
             return nextChoice is Refused ? nextChoice : new Undecided($"the spec of PodIPPool {awaited.Name} is not in effect yet: {reason}");
         }
         return requested is not null && !current.ContainsKey(requested) && objects.FirstOrDefault(o => o.Name == requested)?.Rejection is { } rejection

@@ -118,7 +118,7 @@ public static class ServiceObjectReader
         if ((seconds ?? DefaultAffinitySeconds) is >= 1 and <= MaxAffinitySeconds and var valid)
             return valid;
         problems.Add(new ServiceProblem("spec.sessionAffinityConfig.clientIP.timeoutSeconds", FormatNumber(seconds),
-            $"write 1 to {MaxAffinitySeconds}; until then the default of {DefaultAffinitySeconds} applies"));
+            $"not between 1 and {MaxAffinitySeconds}, so the default of {DefaultAffinitySeconds} applies"));
         return DefaultAffinitySeconds;
     }
 
@@ -137,7 +137,7 @@ public static class ServiceObjectReader
                 found.Add(new Cidr(address, prefix));
             else
                 problems.Add(new ServiceProblem($"spec.loadBalancerSourceRanges[{index}]", Truncate(text),
-                    "write ADDRESS/PREFIX; until then it admits no client"));
+                    "not a valid CIDR, so it matches no client"));
         }
         return [.. found.Distinct().Order()];
     }
