@@ -17,8 +17,8 @@ var config = new Option<string?>("--config")
 };
 var root = new RootCommand(
     "The Fabric agent: owns this node's bridge, tunnels, ports and flows, and answers the CNI binary.\n\n"
-    + "Every option may also come from the environment (FABRIC_NODE_NAME for --node-name) or from a YAML file; a flag wins over\n"
-    + "the environment, that over the file.\n\n"
+    + "Every option may also come from the environment (FABRIC_NODE_NAME for --node-name) or from a YAML file; flags override\n"
+    + "the environment, which overrides the file.\n\n"
     + "Example:\n  fabric-node --node-name a --cluster-store sqlite:/var/lib/fabric/cluster.db --underlay-address 192.0.2.10");
 root.Options.Add(config);
 var flags = new Dictionary<string, Option<string?>>();

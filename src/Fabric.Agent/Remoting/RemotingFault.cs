@@ -10,7 +10,7 @@ internal static class RemotingFault
     /// <param name="unreachable">The nodes that do not answer; empty if the agent has not joined.</param>
     public static string Describe(ImmutableArray<string> unreachable, string? joinFault, string? certificateFault, int port)
     {
-        var symptom = unreachable.IsEmpty ? "this agent has not joined the others" : NoAnswerFrom(unreachable);
+        var symptom = unreachable.IsEmpty ? "this agent has not joined the other agents" : NoAnswerFrom(unreachable);
         return (certificateFault ?? (unreachable.IsEmpty ? joinFault : null)) is { } cause
             ? $"{symptom}: {cause}"
             : $"{symptom}. The agents must be running, and TCP port {port} must be open between the nodes in both directions";

@@ -15,7 +15,7 @@ internal static class ClusterUpgrade
         var lagging = state.UpgradeBlockers(upgrade.Level).ToList();
         return lagging.Count > 0
             ? Decision.Reject(RejectionCode.UpgradePending,
-                $"the upgrade can't be final yet, because of {Abbreviate(lagging)}. Upgrade and start their agents, "
+                $"the upgrade can't be finalized yet, because of {Abbreviate(lagging)}. Upgrade and start their agents, "
                 + "or remove nodes that no longer exist (fabric node remove)")
             : Decision.AcceptAndReply(new Reply.Done(), new MembershipEvent.UpgradeFinalized(upgrade.By, upgrade.Level, upgrade.Reason, at));
     }

@@ -92,7 +92,7 @@ public sealed class StateCommand<T>(CommonOptions common, string path, Func<Json
     {
         var at = HistoryOptions.ParseBound(parsed.GetValue(_history.At), _history.At.Name, DateTimeOffset.UtcNow);
         if (at?.Ordering is not null || parsed.GetValue(_history.Journals) is [_, ..])
-            throw new CommandException(ExitCode.Usage, "a namespace is read from all nodes: give --at a time, and leave out --journal");
+            throw new CommandException(ExitCode.Usage, "--namespace queries all nodes: give --at a time, and leave out --journal");
         using var agent = new AgentClient(parsed.GetValue(common.AdminSocket)!);
         var state = new NamespaceStateReader<T>(agent, path, json(), results => queryJournal(results, parsed, cancellationToken));
         NodeName? onlyNode = parsed.GetValue(common.Node) is { } name ? CommonOptions.ParseNode(name) : null;

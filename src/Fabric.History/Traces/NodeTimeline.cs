@@ -96,7 +96,7 @@ internal sealed class NodeTimeline : IAsyncDisposable
         {
             first = await journal.EarliestStateAsync(featureHistory, cancellationToken);
             cursor.Gap = new HistoryGap(from, await featureHistory.FirstStateTimeAsync(cancellationToken),
-                $"the journal of {journal.Title} of {Node.Name} has dropped its events of that time");
+                $"the journal of {journal.Title} of {Node.Name} no longer has events from that time");
         }
         Node = Node.With(Node.State.With(cursor.State = first.State), Node.Flows);
         await cursor.StartAsync(first.Ordering, featureHistory.Extent.LastOrdering, cancellationToken);

@@ -98,7 +98,7 @@ internal sealed partial class ArchiveApi(SegmentCatalog catalog, SegmentReceiver
             ("GET", ArchiveRoutes.Nodes) => WriteAsync(catalog.ListNodesAsync(since, until, cancellationToken), json.NodeList),
             ("GET", ArchiveRoutes.Segments) => WriteAsync(catalog.ListAsync(ParseNode(request), since, until, cancellationToken), json.SegmentList),
             ("GET", ArchiveRoutes.Index) => WriteAsync(index.SearchAsync(ParsePrefix(request), since, until, cancellationToken), json.NodeList),
-            _ => throw new ArchiveException(HttpStatusCode.NotFound, $"unknown route {request.Method} {request.Path}; run the agents' version on the server"),
+            _ => throw new ArchiveException(HttpStatusCode.NotFound, $"unknown route {request.Method} {request.Path}; server and agent versions must match"),
         };
 
         async Task WriteAsync<T>(Task<T> result, JsonTypeInfo<T> type) => await context.Response.WriteAsJsonAsync(await result, type, null, cancellationToken);

@@ -58,7 +58,7 @@ internal sealed class NetworkChecks(NodeOptions options, IpAddress[] nodeAddress
                 $"set options.mtu to auto, or to at most {path.MtuBytes - overhead}")
             : mtu < PodMtu.MinIpv6Bytes && options.ClusterCidrs.Any(c => c.IsV6)
             ? CheckResult.Fail(Name, $"pods get the MTU {mtu}, and IPv6 needs {PodMtu.MinIpv6Bytes}", $"raise the underlay's MTU to {PodMtu.MinIpv6Bytes + overhead}")
-            : CheckResult.Pass(Name, $"pods get {mtu}, through {path.Name}");
+            : CheckResult.Pass(Name, $"the pod MTU is {mtu}, over {path.Name}");
     }
 
     private CheckResult CheckCidrs(ImmutableArray<IpAddress> addresses)

@@ -33,7 +33,7 @@ internal sealed class NodeFindings(EvidenceSource source, IReadOnlyDictionary<No
 
     private static Finding DescribeNodeFault(NodeName node, NodeFault fault) => fault.Kind == FaultKind.Conntrack
         ? Create(Cause.ConntrackFull, $"the conntrack table of {node} is full", fault, new Remedy($"Raise the limit on {node}:", fault.Command))
-        : Create(Cause.SwitchDown, $"Open vSwitch is down on {node}", fault, new Remedy("Start it again. Its pod, if it has one, is among these:",
+        : Create(Cause.SwitchDown, $"Open vSwitch is down on {node}", fault, new Remedy("Restart Open vSwitch. If it runs in a pod, inspect it:",
             $"kubectl describe pods -n fabric-system --field-selector {DiagnosisText.ShellQuote($"spec.nodeName={node}")}"));
 
     private static Finding Create(Cause cause, string reason, NodeFault fault, Remedy remedy) =>
@@ -75,7 +75,7 @@ internal sealed class NodeFindings(EvidenceSource source, IReadOnlyDictionary<No
         return faults.Select(fault => fault.Kind switch
         {
             FaultKind.Mtu => Create(Cause.Mtu, $"large packets are lost between {pair}, because the path's MTU is too small", fault,
-                new Remedy("Raise the MTU of the network between the nodes, or lower the agents' option mtu to the size that passes.")),
+                new Remedy("Raise the MTU of the network between the nodes, or lower the agents' option mtu to the largest packet size that is delivered.")),
             FaultKind.Overlay => Create(Cause.BrokenPath, $"pods' packets don't pass between {pair}, although the underlay works", fault,
                 new Remedy("Look for a firewall that drops the tunnel's packets. This tests the ports:", check)),
             _ => FindNodeDown(to, fault) ?? FindNodeDown(from, fault) ?? Create(Cause.BrokenPath, $"no packets pass the underlay between {pair}", fault,

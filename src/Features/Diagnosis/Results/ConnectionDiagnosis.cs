@@ -96,7 +96,7 @@ internal sealed class ConnectionDiagnosis(EvidenceSource source, RoutePlan plan,
             .Select(incident => incident with
             {
                 Reason = $"its DNS lookup fails: {incident.Reason}", IsDnsFailure = true,
-                Evidence = incident.Evidence.Insert(0, $"The lookup is {DiagnosisText.List(incident.Connections)}."),
+                Evidence = incident.Evidence.Insert(0, $"The DNS lookup uses {DiagnosisText.List(incident.Connections)}."),
             })
             .Concat(DnsDiagnosis.ErrorIncidents(errors, _successes, source.EndTime));
     }
@@ -120,7 +120,7 @@ internal sealed class ConnectionDiagnosis(EvidenceSource source, RoutePlan plan,
     private (DiagnosisStatus, string) SummarizeNoPod(List<Incident> incidents)
     {
         if (plan.Connection.Source.Instances.Where(client => !client.Period.IsOpen).Max(client => (DateTimeOffset?)client.Period.To) is not { } end)
-            return (DiagnosisStatus.Gone, $"{From} has not started: no pod of it has an address.");
+            return (DiagnosisStatus.Gone, $"{From} has not started: none of its pods has an address.");
         if (incidents is [var last, ..] && end - last.To < Attempt.Tolerance)
             return (DiagnosisStatus.Fails, $"{From} could not reach {To} {last.PeriodText}, when its pod ended: {last.Reason}.");
         var attempts = DiagnosisText.Count(_successes.Sum(success => success.Count), "attempt");

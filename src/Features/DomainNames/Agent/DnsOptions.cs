@@ -18,7 +18,7 @@ public sealed record DnsOptions(
     public static OptionSpec[] Specs =>
     [
         new("dns-records", "on|off", "Record the DNS answers of all pods, so that flow records have domain names without any policy.", "off"),
-        new("dns-resolvers", "auto|ADDR[,…]", "The resolvers whose answers count. auto stands for the cluster's DNS Service and NodeLocal DNSCache.", Auto),
+        new("dns-resolvers", "auto|ADDR[,…]", "The resolvers whose answers are trusted. auto means the cluster's DNS Service and NodeLocal DNSCache.", Auto),
         new("dns-grace-period", "TIME", "How long after its TTL a DNS answer still allows new connections.", "1m"),
         new("dns-max-names", "N", "The number of domain names that are kept for each pod.", "2000"),
         new("dns-max-addresses", "N", "The number of resolved addresses that are kept for each pod.", "10000"),

@@ -25,7 +25,7 @@ internal sealed class TrafficMetrics(NodeMetrics metrics) : ITrafficListener, IM
     private Counter Outcomes => metrics.Counter("fabric_traffic_outcomes_total", "Outcomes of the connection attempts that this node's policies allowed.",
         "direction", "source_namespace", "target_namespace", "outcome");
 
-    private Counter Lost => metrics.Counter("fabric_flow_records_lost_total", "Events, packets and connections that the flow records lack.", "kind");
+    private Counter Lost => metrics.Counter("fabric_flow_records_lost_total", "Events, packets and connections missing from the flow records.", "kind");
 
     public void Add(IReadOnlyCollection<TrafficRecord> records, IReadOnlyCollection<TrafficLoss> losses)
     {

@@ -16,7 +16,7 @@ internal sealed class ObserveCommand(CommonOptions common)
 
     private readonly Option<string?> _since = new("--since")
     {
-        Description = "Show the sums since this time, instead of live traffic: 10m, 02:30, 2026-05-04T03:02:01Z", HelpName = "WHEN",
+        Description = "Show traffic totals since this time, instead of live traffic: 10m, 02:30, 2026-05-04T03:02:01Z", HelpName = "WHEN",
     };
 
     private readonly Option<string?> _until = new("--until") { Description = "The end of the time range. Default: now", HelpName = "WHEN" };

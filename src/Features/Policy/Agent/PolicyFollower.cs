@@ -293,7 +293,7 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
                 return null;
             return (isKnown
                     ? "the list of Services with endpoints outside the pod network may be stale, "
-                    : "isolated pods reach every Service that has endpoints outside of the pods' addresses, ")
+                    : "isolated pods reach every Service that has endpoints outside the pod network, ")
                 + (_peers.AreServicesForbidden
                     ? $"because {WatchedPeers.ServicesForbiddenMessage}"
                     : "because no agent has reported these Services yet");

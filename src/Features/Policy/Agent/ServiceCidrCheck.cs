@@ -46,7 +46,7 @@ internal sealed class ServiceCidrCheck(
         ImmutableArray<Cidr> outside = [.. actual.Where(r => !configured.Any(g => g.Contains(r)))];
         Fault = outside.IsEmpty ? null
             : $"--service-cidr is {string.Join(',', configured)}, but the cluster's Services use {string.Join(", ", outside)}, "
-                + "which pods that policies isolate can't reach: correct --service-cidr";
+                + "which pods isolated by a network policy can't reach: correct --service-cidr";
         if (Fault is not null && Fault != before)
             log.LogWarning("{Problem}", Fault);
     }

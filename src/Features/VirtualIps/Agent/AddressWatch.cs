@@ -122,7 +122,7 @@ internal sealed partial class AddressWatch(
             (_connectedAt, _wasOvsConnected) = (time.GetTimestamp(), true);
         (_isCutOff, _isOvsDown) = (isCutOff, time.GetElapsedTime(_connectedAt) >= OvsOutageTimeout);
         var reason = _isOvsDown ? "its Open vSwitch does not answer"
-            : isCutOff ? "it reaches neither the cluster store nor all nodes that probe it" : null;
+            : isCutOff ? "it can't reach the cluster store and one or more other nodes, so it may be isolated" : null;
         if (reason == WithdrawReason)
             return;
         WithdrawReason = reason;

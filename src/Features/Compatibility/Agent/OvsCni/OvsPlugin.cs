@@ -41,7 +41,7 @@ internal sealed class OvsPlugin(
         if (request.Configuration.Ovs!.IsVdpa)
         {
             return (null, CniErrors.UnsupportedField("runtimeConfig.CNIDeviceInfoFile", "a vdpa device",
-                "let the device plugin offer the virtual function itself", request.Correlation));
+                "configure the device plugin to advertise the virtual function without vDPA", request.Correlation));
         }
         await FinishDetachingAsync(request);
         var (location, refusal) = await _locator.FindAsync(request, cancellationToken);
