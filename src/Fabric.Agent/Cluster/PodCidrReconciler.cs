@@ -83,13 +83,13 @@ public sealed class PodCidrReconciler(
         _adopting = null;
         foreach (var network in projection.State.Networks.Keys.ToList())
         {
-            if (!await networks.LeaveAsync(network, "drained, and the agent leaves"))
+            if (!await networks.LeaveAsync(network, "the node is drained and its agent is stopping"))
                 return false;
         }
         foreach (var pool in node.PoolsFor(projection.State.PodCidrs))
         {
             // The pool's actor resolves the race: an ADD in progress either holds an address or finds the pool closed.
-            if (await host.AskAsync(pool, new AddressPool.Command.Close("drained, and the agent leaves"),
+            if (await host.AskAsync(pool, new AddressPool.Command.Close("the node is drained and its agent is stopping"),
                     new AskContext(CorrelationId.None, LeaveTimeout)) is not AskResult.Replied and var result)
             {
                 log.LogWarning("this node's pod CIDR can't be released: {Reason}", result);

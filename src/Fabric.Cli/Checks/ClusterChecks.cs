@@ -40,7 +40,7 @@ internal sealed class ClusterChecks(Kubectl kubectl, KubectlReader api)
             else if (name == "service-cidr" && configured is not null && found is not null)
             {
                 results.Add(Covers(configured, found.Value.Split(',')) ? CheckResult.Pass(name, configured)
-                    : CheckResult.Fail(name, $"it is {configured}, but Services have addresses of {found.Value}",
+                    : CheckResult.Fail(name, $"the option is {configured}, but the cluster's Service CIDR is {found.Value}",
                         $"set options.{name} to auto, or to {found.Value}"));
             }
         }

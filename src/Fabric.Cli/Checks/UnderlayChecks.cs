@@ -87,7 +87,7 @@ internal sealed class UnderlayChecks(CheckRun run)
         { LargestBytes: { } largest } => CheckResult.Fail(PathMtu, $"packets to {target} are lost above {largest} bytes, and tunnels send {size}",
             $"raise the underlay's MTU, or set options.mtu={largest - overheadBytes}"),
         { Error: null } => CheckResult.Pass(PathMtu, $"{size} bytes pass between nodes"),
-        _ => CheckResult.Skip(PathMtu, "this check needs the overlay port"),
+        _ => CheckResult.Skip(PathMtu, "the path MTU can be probed only through an open UDP overlay port"),
     };
 
     private async Task<CheckResult> SendToPortsAsync(ProbeSession session, string name, IpAddress address, int[] ports, string target)

@@ -94,7 +94,7 @@ internal sealed class MembershipController(LeaderTerm term, SingletonLeaseRecord
         term.Unresponsive.Update(term.Members);
         while (term.Unresponsive.FindTimedOut(after).Due is { IsEmpty: false } due)
         {
-            var remove = new Membership.Command.RemoveUnresponsive(due, $"silent for {after:g}, as --removal-after says");
+            var remove = new Membership.Command.RemoveUnresponsive(due, $"unresponsive for {after:g} (--removal-after)");
             if (term.RetryIfFailed(await term.Entities.Membership.AskAsync(remove, cancellationToken)) is { } retry)
                 return retry;
             term.Unresponsive.Update(term.Members);

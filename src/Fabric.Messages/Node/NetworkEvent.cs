@@ -44,7 +44,7 @@ public abstract record NetworkEvent : IEvent
         public IEnumerable<Cidr> FirstBlocks() => Blocks.DistinctBy(block => block.IsV6);
 
         public override string Describe() => $"network {Network} joined: VNI {Vni}, conntrack zone {ConntrackZone}, "
-            + $"{string.Join(", ", Blocks)} of {string.Join(", ", Subnets.Select(s => s.Cidr))}{(Uplink is null ? "" : $", joined with {Uplink}")}{(IsRouted ? ", routed" : "")}"
+            + $"{string.Join(", ", Blocks)} of {string.Join(", ", Subnets.Select(s => s.Cidr))}{(Uplink is null ? "" : $", uplink {Uplink}")}{(IsRouted ? ", routed" : "")}"
             + (Transits is { } transits ? $", through {string.Join(", ", transits)}" : "");
     }
 

@@ -15,7 +15,7 @@ public sealed record ServiceChainConfig(ImmutableArray<PodRoute> Routes, bool Fo
 
     public override int GetHashCode() => HashCode.Combine(Routes.Length, Forwards);
 
-    public override string ToString() => this == None ? "no chain uses the interface any more"
-        : $"a chain uses the interface: {(Forwards ? "the pod forwards" : "the pod sends traffic into the chain")}"
+    public override string ToString() => this == None ? "the interface is no longer in a service chain"
+        : $"the interface is in a service chain: {(Forwards ? "the pod forwards traffic" : "the pod sends traffic into the chain")}"
             + string.Concat(Routes.Select(r => $", {r.Destination} via {r.Gateway}"));
 }

@@ -39,7 +39,7 @@ internal sealed class ClusterJoiner(ClusterContext context, AkkaCluster cluster,
             // Once the old cluster has welcomed a system, Akka ignores further requests to join.
             case ClusterFormation.Step.Join join when _join is not null && _join.Epoch != join.Epoch:
             case ClusterFormation.Step.FoundCluster when _join is not null:
-                return $"cluster {_join.Epoch} ended before this agent was up in it";
+                return $"cluster {_join.Epoch} ended before this agent finished joining it";
             case ClusterFormation.Step.Join join
                 when _foundedEpoch == 0 && (_join is null ? gate.MayJoin(snapshot) : !join.SeedNodes.SequenceEqual(_join.SeedNodes)):
                 gate.Open();

@@ -70,6 +70,6 @@ internal static class FieldNames
         var maxBit = (UInt128)(field.Bits - 1);
         var first = (int)NumberText.Read(dots < 0 ? bits : bits[..dots], maxBit, text);
         var last = dots < 0 ? first : (int)NumberText.Read(bits[(dots + 2)..], maxBit, text);
-        return first <= last ? field[first, last] : throw new FormatException($"the bits of '{text}' end before they begin");
+        return first <= last ? field[first, last] : throw new FormatException($"the bit range of '{text}' is reversed");
     }
 }

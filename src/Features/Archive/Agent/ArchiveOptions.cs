@@ -14,8 +14,8 @@ public sealed record ArchiveOptions(Uri? Url, ObjectKey? Service, string TlsFold
     [
         new("history-server", "URL", "The history server to copy journals and flow records to: https://HOST[:PORT], or service:NAMESPACE/NAME.", ""),
         new("history-tls-dir", "DIR", "The folder with ca.crt, tls.crt and tls.key for the history server.", "/etc/fabric-history"),
-        new("history-interval", "TIME", "The time between uploads to the history server. A node that dies loses about this much.", "10s"),
-        new("history-query-address", "ADDR:PORT|off", "Where the history server reads this agent for its users, with mutual TLS. It can change nothing.", "off"),
+        new("history-interval", "TIME", "The time between uploads to the history server. If a node is lost, about this much history is lost.", "10s"),
+        new("history-query-address", "ADDR:PORT|off", "The listen address for read-only queries from the history server, with mutual TLS.", "off"),
     ];
 
     /// <summary>Null if queries through the history server are disabled.</summary>

@@ -51,7 +51,7 @@ internal sealed class ServiceFindings(ServiceTimeline timeline)
         {
             var field = route.FrontendPacket is null ? "internalTrafficPolicy" : "externalTrafficPolicy";
             return Create(Cause.NoEndpoint, $"Service {Key} has no ready endpoint on {route.EntryNode}, and its {field} is Local", gap, new Remedy(
-                "Run one of its pods on that node, or use the other nodes' too:",
+                "Run one of its pods on that node, or allow endpoints on all nodes:",
                 PatchCommand(Key, $$"""[{"op": "add", "path": "/spec/{{field}}", "value": "Cluster"}]""")));
         }
         var slices = SlicesRemedy(service, "See its EndpointSlices:");

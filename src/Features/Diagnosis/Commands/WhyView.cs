@@ -15,14 +15,14 @@ internal static class WhyView
         foreach (var flip in result.Flips)
         {
             output.Write(flip.WasTransient
-                ? $"{Mark(flip.IsRecovery)} until {Humanize.Time(flip.Time, now)}, for a time that is not known exactly: {flip.Verdict}\n"
+                ? $"{Mark(flip.IsRecovery)} until {Humanize.Time(flip.Time, now)}, for an unknown duration: {flip.Verdict}\n"
                 : $"{Mark(flip.IsRecovery)} {Humanize.Time(flip.Time, now)}  {flip.Verdict}{(flip.IsDecisive ? "   ← since then" : "")}\n");
             output.Write($"    on {flip.Node}, because\n");
             CauseLines.Write(flip.Cause, now, output, "      ");
             if (flip.Remedy is { } remedy)
                 output.Write($"    → {remedy}\n");
             if (flip.Confirmed is false)
-                output.Write("    an Open vSwitch with the flows before and after this event gives other results: see fabric trace --at\n");
+                output.Write("    Open vSwitch disagrees with the simulated verdict before or after this event: see fabric trace --at\n");
         }
         if (result.Flips.IsEmpty)
         {
@@ -37,7 +37,7 @@ internal static class WhyView
         foreach (var note in result.Notes)
             output.Write($"  {note}\n");
         if (result.Flips.Any(f => f.Confirmed is true) && result.Flips.All(f => f.Confirmed is not false))
-            output.Write("an Open vSwitch with the flows before and after each event gives the same results\n");
+            output.Write("Open vSwitch confirms the simulated verdicts before and after each event\n");
     }
 
     private static string Mark(bool isGood) => isGood ? "✓" : "✗";

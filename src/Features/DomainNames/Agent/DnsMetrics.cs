@@ -37,7 +37,7 @@ internal sealed class DnsMetrics(NodeReader reader, AnswerLearner learner) : IMe
         messages.WithLabels("untrusted").IncTo(counts.Untrusted);
         messages.WithLabels("malformed").IncTo(counts.Malformed);
 
-        var evictions = metrics.Counter("fabric_dns_evictions_total", "Allowed addresses that a pod's limit has displaced before they expired.", "limit");
+        var evictions = metrics.Counter("fabric_dns_evictions_total", "Allowed addresses evicted before expiry because a pod reached its limit.", "limit");
         evictions.WithLabels("names").IncTo(counts.EvictedByNames);
         evictions.WithLabels("addresses").IncTo(counts.EvictedByAddresses);
         var lost = metrics.Counter("fabric_dns_lost_packets_total",

@@ -23,7 +23,7 @@ public sealed record TrafficHostSetup(bool IsOn) : IHostSetup
         {
             // Pods work without it. Report it once.
             if (previous is null)
-                host.Changes.Add($"flow records have no packets and bytes: {e.Message}");
+                host.Changes.Add($"flow records will have no packet or byte counts: {e.Message}");
         }
     }
 }

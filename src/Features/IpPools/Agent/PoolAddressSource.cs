@@ -27,7 +27,7 @@ internal sealed class PoolAddressSource(
         var summary = kubernetes.FindPod(pod);
         if (desired.Virtual is { } network)
             return (null, PoolSelector.RequestsPool(summary)
-                ? Refuse(request, $"it is on the virtual network {network.Network}: remove one annotation") : null);
+                ? Refuse(request, $"it requests both a PodIPPool and the virtual network {network.Network}: remove one annotation") : null);
         if (summary is not null && poolWatch.IsStarting)
             await poolWatch.Changed.UntilAsync(() => !poolWatch.IsStarting, s_firstListTimeout, time, cancellationToken);
         if (!selector.HasPools && !PoolSelector.RequestsPool(summary))

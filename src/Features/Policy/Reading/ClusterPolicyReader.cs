@@ -103,7 +103,7 @@ internal static class ClusterPolicyReader
             if (!TryReadPorts(rule["protocols"], out var ports) || action is not { } validAction || peers is null)
                 continue;
             if (ports is { Names.IsEmpty: false } && (!peers.Blocks.IsEmpty || peers.Selectors.Any(s => s.Scope is null)))
-                rule["protocols"].AddError("nodes and networks have no named ports: there, a name only matches pods that have one");
+                rule["protocols"].AddError("nodes and networks have no named ports: for these peers, a port name matches only pods that define it");
             if (ports is { Names.IsEmpty: false } && !peers.Domains.IsEmpty)
                 rule["protocols"].AddError("domain names have no named ports: give the port's number");
             yield return new RuleDefinition($"{kind}[{index}]", direction, index, validAction, peers, ports);

@@ -19,5 +19,5 @@ internal sealed class ProblemList
     }
 
     public ImmutableArray<PolicyProblem> ToImmutable() => _omitted == 0 ? [.. _problems]
-        : [.. _problems, new PolicyProblem("spec", $"wrong in {_omitted} more places", "fix the others first")];
+        : [.. _problems, new PolicyProblem("spec", $"wrong in {_omitted} more places", "fix the listed errors to see the rest")];
 }

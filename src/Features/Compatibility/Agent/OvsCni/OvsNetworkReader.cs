@@ -72,11 +72,11 @@ internal static class OvsNetworkReader
             using var info = JsonDocument.Parse(text);
             return info.RootElement.ValueKind == JsonValueKind.Object
                 ? CniJson.String(info.RootElement, "type", Key + ": ") == "vdpa"
-                : throw new CniJsonException(Key, null, "a file with a JSON object, and this one has something else");
+                : throw new CniJsonException(Key, null, "a file that contains a JSON object");
         }
         catch (JsonException e)
         {
-            throw new CniJsonException(Key, null, $"a file with JSON, and this one has none: {e.Message}");
+            throw new CniJsonException(Key, null, $"a file that contains valid JSON: {e.Message}");
         }
     }
 

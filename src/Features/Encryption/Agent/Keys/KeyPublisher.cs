@@ -55,7 +55,7 @@ internal sealed class KeyPublisher(NodeParameters node, ClusterLink cluster, Str
             return null;
         var (name, options) = (node.Options.NodeName, node.Options.Encryption);
         var current = state.Find(name, node.NodeUid)?.Published;
-        var reason = options.IsOn ? "its devices fail" : "encryption is off";
+        var reason = options.IsOn ? "its WireGuard devices are failing" : "encryption is off";
         if (keys.IsEmpty)
             return current is null ? null : new ClusterKeys.Command.Withdraw(new NodeRef(name, node.NodeUid), reason);
         var desired = new ClusterKeyEvent.KeysPublished(name, node.NodeUid, options.Port, keys, options.Mode == EncryptionMode.Strict);
