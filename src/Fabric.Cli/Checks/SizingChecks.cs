@@ -26,7 +26,7 @@ internal sealed class SizingChecks(ImmutableArray<ClusterNode> allNodes)
         const string Name = "agent-resources";
         var size = Sizes.FirstOrDefault(size => allNodes.Length <= size.Nodes) ?? Sizes[^1];
         if (allNodes.Length > size.Nodes)
-            yield return CheckResult.Warn(Name, $"the cluster has {allNodes.Length} nodes, and Fabric is measured with up to {size.Nodes}",
+            yield return CheckResult.Warn(Name, $"the cluster has {allNodes.Length} nodes, but Fabric's sizing data covers only up to {size.Nodes}",
                 $"see {ManualPage}");
         if (resources.Cpu * 1000 < size.Millicores || resources.MemoryBytes < size.MemoryMiB * Mebi)
         {
@@ -35,7 +35,7 @@ internal sealed class SizingChecks(ImmutableArray<ClusterNode> allNodes)
         }
         if (resources.MemoryLimitBytes < MemoryLimitFactor * size.MemoryMiB * Mebi)
         {
-            yield return CheckResult.Warn(Name, $"the leader of {allNodes.Length} nodes may exceed the agents' memory limit",
+            yield return CheckResult.Warn(Name, $"with {allNodes.Length} nodes, the leader agent may exceed its memory limit",
                 $"remove agent.resources.limits.memory, or set it to {MemoryLimitFactor * size.MemoryMiB}Mi ({ManualPage})");
         }
     }

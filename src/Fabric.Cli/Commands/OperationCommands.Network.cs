@@ -8,7 +8,7 @@ namespace Fabric.Cli;
 /// <summary><c>fabric network create|list|delete</c></summary>
 internal sealed partial class OperationCommands
 {
-    private readonly Argument<string> _network = new("NAME") { Description = "The network's name, as in the key network of a CNI configuration" };
+    private readonly Argument<string> _network = new("NAME") { Description = "The network's name, as in the 'network' field of a CNI configuration" };
 
     public Command NetworkCommand(Command list)
     {

@@ -23,7 +23,7 @@ internal static class DiffView
         if (result.TransientPods > 0)
             output.Write($"{result.TransientPods} {(result.TransientPods == 1 ? "pod" : "pods")} came and went in between\n");
         if (!result.FlappedMembers.IsEmpty)
-            output.Write($"members that changed in between, but are the same at both times: {string.Join(", ", result.FlappedMembers)}\n");
+            output.Write($"cluster members that changed and changed back during this period: {string.Join(", ", result.FlappedMembers)}\n");
         foreach (var line in AsOfLines.Of(result.From, now).Concat(AsOfLines.Of(result.To, now)))
             output.Write($"{line}\n");
     }

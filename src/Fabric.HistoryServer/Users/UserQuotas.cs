@@ -19,7 +19,7 @@ internal sealed class UserQuotas(QueryLimits limits) : IDisposable
         ConcurrencyQuota(caller => caller.User, MaxQueriesPerUser, 0, $"you may run {MaxQueriesPerUser} queries at a time: end one"),
         // Limit each namespace too, because its users can create any number of service accounts.
         ConcurrencyQuota(caller => caller.Namespace, (limits.MaxConcurrent + 1) / 2, 0,
-            "too many queries about this namespace are running: try again, or end a live observe"),
+            "too many queries about this namespace are running: try again, or stop a running 'observe' command"),
         ConcurrencyQuota(_ => "", limits.MaxConcurrent, 0, "the history server is busy: try again. Its administrators can raise history.questions.parallel"),
     ];
 

@@ -59,7 +59,7 @@ public sealed class Uninstallation(
         if (_isClean && kernel.HasGateway)
         {
             _isClean = false;
-            report($"not done: the device {GatewayLayout.Device} is left, and no Open vSwitch at {ovsDb} has its bridge; set --ovs-db as for the agent");
+            report($"not done: the device {GatewayLayout.Device} still exists, but its bridge was not found at {ovsDb}; pass the agent's --ovs-db");
         }
         await TryAsync(() => kernel.Remove(report));
         await TryAsync(() => new SysctlBackup(stateDir, BootId.Read().ToString()).RestoreOriginals(sysctl, report));

@@ -64,7 +64,7 @@ internal sealed class KubernetesLeaseWatch(IKubernetesApi api, ObjectQuery query
                     Apply(change);
                 }
                 if (isEmpty)
-                    throw new JournalException($"watch leases {prefix}", "the API server ends each watch at once", isTransient: true);
+                    throw new JournalException($"watch leases {prefix}", "the API server closes every watch immediately", isTransient: true);
             }
         }
         catch (OperationCanceledException) when (linked.IsCancellationRequested)

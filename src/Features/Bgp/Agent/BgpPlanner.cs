@@ -73,7 +73,7 @@ internal sealed class BgpPlanner(BgpInputs inputs, NodeOptions options)
         if (onLink.FirstOrDefault() is not { IsVirtual: true })
             return onLink.FirstOrDefault()?.Address;
         // FRR would use the link-local address if there were no global one, but can't be told to.
-        _faults.Add($"BGPPeer {neighbor.Name}: the router may refuse IPv6 routes, because {device} has only virtual IPv6 addresses: give it one of its own");
+        _faults.Add($"BGPPeer {neighbor.Name}: the router may refuse IPv6 routes, because {device} has only virtual IPv6 addresses: add a non-virtual one");
         return all.FirstOrDefault(host => host is { Address.IsV6: true, IsVirtual: false })?.Address;
     }
 

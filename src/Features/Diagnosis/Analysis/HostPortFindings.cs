@@ -56,7 +56,7 @@ internal static class HostPortFindings
             Cause = Cause.Policy,
             Reason = $"it is forwarded to a host port of {flow.Target}, and {flow.EffectiveDecision?.Reason}",
             Evidence = [$"{address}, which denied attempts from {flow.Source} to {flow.Target} ({flow.PortName}) at the same times."],
-            Remedy = new Remedy($"Policies see the client as {flow.Source.Address}. This shows the change, and a rule for that address:",
+            Remedy = new Remedy($"Policies see the client as {flow.Source.Address}. To see what changed and get a suggested rule, run:",
                 $"kubectl fabric why {flow.Source.Address} {DiagnosisText.ShellQuote($"{flow.Target}")} "
                 + $"--proto {EnumNames.Of(route.Protocol)} --port {flow.Port}"),
         };

@@ -184,7 +184,7 @@ internal abstract class EvidenceSource(ImmutableArray<KnownNode> nodes, Evidence
     {
         _evidenceEnds[node] = end;
         if (isMember)
-            _missing.TryAdd(node, $"its agent does not answer, so only the time until {DiagnosisText.Time(end)} is known");
+            _missing.TryAdd(node, $"its agent does not answer, so there is no data after {DiagnosisText.Time(end)}");
     }
 
     private async Task<IEnumerable<NodeName>> NodesOfAsync(string ns)

@@ -73,7 +73,7 @@ internal sealed record DnsExplanation(PastNode Node, AttachmentId Pod, Connectio
         if (answer.Status == DnsAnswerStatus.Untrusted)
             return $"the answer came from an untrusted resolver: {DescribeAnswer(answer, at)}";
         var when = at > answer.Expires ? $"{Humanize.Duration(at - answer.Expires)} earlier" : $"at {Humanize.Time(answer.Expires, at)}";
-        return $"the answer had expired {when}, so only older connections pass: {DescribeAnswer(answer, at)}";
+        return $"the answer had expired {when}, so only existing connections are allowed: {DescribeAnswer(answer, at)}";
     }
 
     /// <summary>The verdict that explains a denial for this answer.</summary>

@@ -166,7 +166,7 @@ internal sealed class EncryptionController(NodeParameters node, NodeProjection p
             }, since, []);
         }
         if (exposed.Length > 0 && !Status.HasStrictRules && (Applied.Mode != EncryptionMode.Strict || Status.HasStrictRoutes))
-            journal.QueueInterruption("tunnel packets were routed past WireGuard, so plaintext could leave", since, exposed);
+            journal.QueueInterruption("tunnel packets bypassed WireGuard, so plaintext could leave", since, exposed);
     }
 
     private async Task<string?> ApplyAsync(EncryptionState plan, EncryptionPlanner planner, CancellationToken cancellationToken)

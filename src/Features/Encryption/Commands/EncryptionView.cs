@@ -15,7 +15,7 @@ internal static class EncryptionView
         var pairs = report.Spans.GroupBy(span => (span.Node, span.Peer)).ToList();
         var source = report.Nodes is [var only] ? $"the journal of {only}" : $"the journals of {report.Nodes.Length} nodes";
         output.Write($"From {Humanize.Time(report.From, now)} to {Humanize.Time(report.To, now)}, by {source}:\n");
-        output.Write(pairs.Count == 0 ? "no node had a tunnel to another, so the period proves nothing.\n"
+        output.Write(pairs.Count == 0 ? "there were no tunnels between nodes, so encryption can't be verified for this period.\n"
             : $"{pairs.Count(pair => pair.All(span => span.Protection == PairProtection.Refused))} of {pairs.Count} pairs refused plaintext all the time.\n");
         var limit = isVerbose ? int.MaxValue : MaxRows;
         WriteRows("Plaintext refused", ["NODE", "PEER", "FROM", "TO", "NODE'S KEY", "PEER'S KEY"], limit, output,

@@ -42,7 +42,7 @@ internal sealed record DryRunConnection(
     {
         (null, null) => CompareEachName(before, after),
         (null, { } denial) when DependsOnUnknownName(after, denial) => IsOpen
-            ? Result(DryRunEffect.Denied, denial, "no DNS answer was recorded for this open connection, so no name can allow it", RecordNamesRemedy)
+            ? Result(DryRunEffect.Denied, denial, "no DNS answer was recorded for this open connection, so no domain name rule can allow it", RecordNamesRemedy)
             : Result(DryRunEffect.Undecided, denial, "no DNS answer was recorded for this address", RecordNamesRemedy),
         (null, { } denial) => Result(DryRunEffect.Denied, denial, denial.Reason, RemedyFor(after, denial, QueriedNames)),
         ({ } denial, null) => Result(DryRunEffect.Allowed, denial, $"now: {denial.Reason}", null),

@@ -39,7 +39,7 @@ internal sealed class VirtualIpInterfaces(IEnumerable<Link> links, IEnumerable<I
         if (chosen is null)
         {
             fault = "it is in no interface's subnet, and the node's underlay address is missing or on a loopback interface: "
-                + "give the pool addresses of a subnet that this host is in";
+                + "choose the pool's addresses from one of this host's subnets";
         }
         return chosen is null ? null : LinkOf(chosen);
     }
