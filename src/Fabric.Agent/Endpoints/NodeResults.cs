@@ -86,7 +86,7 @@ public static class NodeResults
         conditions.AddRange(status.Cluster?.StallReasons ?? []);
         conditions.AddRange(status.Cluster?.Conditions ?? []);
         if (status.Remoting?.Fault is { } remotingFault)
-            conditions.Add($"the other agents: {remotingFault}");
+            conditions.Add($"connections to other agents: {remotingFault}");
         if (status.UnderlayFault is { } fault)
             conditions.Add($"the underlay: {fault}");
         if (PeersOfOtherFamily(status.State) is { Length: > 0 } peers)

@@ -33,7 +33,7 @@ public static class NodeOptionSpecs
             "10.96.0.0/12"),
         new("no-masquerade-cidr", "CIDR[,…]", "Destinations outside the cluster to which pod traffic is not masqueraded.", ""),
         new("kubernetes", "auto|off|in-cluster|PATH",
-            "The Kubernetes API to use; PATH is a kubeconfig.", "auto", "auto: that of a kubernetes: cluster store, else off")
+            "The Kubernetes API to use; PATH is a kubeconfig.", "auto", "auto: the cluster store's API server if it has one, else off")
             { IsForUninstall = true },
         new("startup-taint", "KEY", "A taint that the agent removes from its Node object when pods can be attached.", ""),
         new("vni", "N", "The VNI of the default network, 1–16777215.", "1"),

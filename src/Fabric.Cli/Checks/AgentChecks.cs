@@ -82,11 +82,11 @@ internal sealed class AgentChecks(Kubectl kubectl, KubectlReader api)
                 $"its requests to {(cluster.Store.StartsWith("kubernetes", StringComparison.Ordinal) ? "the API server" : "the cluster store")} fail"
                 + string.Concat(status.Conditions.Take(1).Select(cause => $": {cause}")), $"kubectl fabric --node {node.Name} status"),
             { Readiness.Ready: false } => CheckResult.Fail(Name, $"not ready: {string.Join("; ", status.Readiness.Reasons)}", logs),
-            _ when ready?.Status != "True" => CheckResult.Fail(Name, $"its NodeNetwork is not ready: {ready?.Message ?? "the agent has written none"}", logs),
+            _ when ready?.Status != "True" => CheckResult.Fail(Name, $"its NodeNetwork is not ready: {ready?.Message ?? "no status was reported"}", logs),
             _ when ConditionOf(reported, "AgentsReachable") is { Status: "False" } isolated =>
                 CheckResult.Warn(Name, $"{isolated.Message}", "kubectl fabric members"),
             { Remoting.Unreachable: [var peer, ..] unreachable } =>
-                CheckResult.Warn(Name, $"{unreachable.Length} other agents don't answer, such as that of {peer}", "kubectl fabric members"),
+                CheckResult.Warn(Name, $"{unreachable.Length} other agents don't answer, including the agent on {peer}", "kubectl fabric members"),
             _ when reported!.FailingPeers is [var peer, ..] =>
                 CheckResult.Warn(Name, $"{reported.Peers.Failing} of its peers are failing, such as {peer.Node}: {peer.Reason}", "kubectl fabric members"),
             _ => CheckResult.Pass(Name, $"ready, version {status.Version}"),

@@ -57,7 +57,7 @@ internal sealed class NetworkEvaluator(NetworkObservation observed, VirtualNetwo
         return IsOwned
             ? WithStatus("SpecImmutable", $"network {observed.Name} stays as it was created, with {settings}, since a network is immutable: "
                 + "restore the spec, or recreate this object once no pod uses the network")
-            : WithStatus("Conflict", $"there is a network {observed.Name} that is not this object's, with {settings}: specify exactly that to adopt it, "
+            : WithStatus("Conflict", $"network {observed.Name} already exists, with {settings}: specify the same settings to adopt it, "
                 + $"choose another name, or delete it with 'kubectl fabric network delete {observed.Name}'");
     }
 

@@ -144,7 +144,7 @@ public sealed class GatewayReconciler(IKernel kernel, NodeProjection projection,
         var warning = routes.IsEmpty ? null
             : $"other programs' routes overlap pod addresses, and are left in place: {string.Join(", ", routes.Take(MaxListedRoutes))}"
                 + (routes.Length > MaxListedRoutes ? $" and {routes.Length - MaxListedRoutes} more" : "")
-                + "; this node does not reach Fabric's pods there: delete the routes if they are unused, or use another cluster CIDR";
+                + "; this node can't reach pods in those ranges: delete the routes if they are unused, or use another cluster CIDR";
         if (warning is not null && warning != ForeignRoutesWarning)
             log.LogWarning("{Problem}", warning);
         else if (warning is null && ForeignRoutesWarning is not null)

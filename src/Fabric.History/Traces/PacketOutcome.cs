@@ -68,7 +68,7 @@ public abstract record PacketOutcome
     /// <summary>The outcome is unknown: an action can't be simulated, or the packet's destination is not in the journal.</summary>
     public sealed record Unknown(PastNode Node, string Reason) : PacketOutcome
     {
-        public override string ToString() => $"not known on {Node.Name}: {Reason}";
+        public override string ToString() => $"outcome not known on {Node.Name}: {Reason}";
     }
 }
 

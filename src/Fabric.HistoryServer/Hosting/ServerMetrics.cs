@@ -18,7 +18,7 @@ internal sealed class ServerMetrics
         _refusals = factory.CreateCounter("fabric_history_server_refused_questions_total", "Rejected or aborted user queries, by HTTP status.", "code");
         _available = factory.CreateGauge("fabric_history_server_api_available", "1 if users can query history through the API server.");
         var size = factory.CreateGauge("fabric_history_server_stored_bytes", "The size of all segments.");
-        var age = factory.CreateGauge("fabric_history_server_retained_seconds", "The age of the oldest hour.");
+        var age = factory.CreateGauge("fabric_history_server_retained_seconds", "The age of the oldest stored hour of history.");
         _registry.AddBeforeCollectCallback(() =>
         {
             size.Set(retention.UsedBytes);

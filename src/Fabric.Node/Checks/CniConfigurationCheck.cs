@@ -42,6 +42,7 @@ internal static class CniConfigurationCheck
             [.. host.ListFiles(runtime.ConfDir, "*")
                 .Where(f => CniConfigPrecedence.IsConfiguration(f) && string.CompareOrdinal(Path.GetFileName(f), confName) > 0)];
         return otherFiles.Length == 0 ? CheckResult.Pass(Name, $"no other plugin in {runtime.ConfDir}")
-            : CheckResult.Warn(Name, $"another plugin has {string.Join(", ", otherFiles)}", $"remove it: pods get that network whenever {confName} is missing");
+            : CheckResult.Warn(Name, $"another CNI plugin is configured in {string.Join(", ", otherFiles)}",
+                $"remove it: pods get that network whenever {confName} is missing");
     }
 }

@@ -46,7 +46,8 @@ internal sealed class DnsStatus(DnsInterceptor interceptor, AnswerLearner learne
         if (learner.Statistics.LastUnread is var (unreadAt, throttledPod) && now - unreadAt < s_reportDuration)
         {
             yield return ("RateLimited",
-                $"answers to pod {throttledPod} were not read, and allow nothing: it must resolve fewer than {AddressBudget.PerSecond} new addresses a second");
+                $"DNS answers to pod {throttledPod} exceeded the rate limit, so their addresses were not allowed: "
+                + $"the pod must resolve fewer than {AddressBudget.PerSecond} new addresses a second");
         }
 
         if (learner.Statistics.LastLoss is var (lostAt, receiver, cause, packets) && now - lostAt < s_reportDuration)

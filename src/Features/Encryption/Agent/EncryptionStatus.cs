@@ -60,7 +60,7 @@ internal sealed class EncryptionStatus(NodeOptions options, EncryptionController
             Enum.GetValues<EncryptionMode>().Select(mode => (EnumNames.Of(mode), mode == (values?.Mode ?? EncryptionMode.Off) ? 1d : 0)));
         if (values is null || !options.Encryption.IsOn)
             return Task.CompletedTask;
-        metrics.Set("fabric_encryption_healthy", "1 if encryption works as the options ask.", values.IsHealthy);
+        metrics.Set("fabric_encryption_healthy", "1 if encryption works as configured.", values.IsHealthy);
         metrics.Set("fabric_encryption_peers", "Peers by what happens to pods' packets to them: encrypted, plaintext or dropped.", "protection",
             Enum.GetValues<PeerProtection>().Select(protection => (EnumNames.Of(protection), (double)values.Peers[protection].Count())));
         metrics.Set("fabric_encryption_peers_without_handshake", "Peers with which WireGuard's handshakes fail.", values.TimedOutPeers);
@@ -90,7 +90,7 @@ internal sealed class EncryptionStatus(NodeOptions options, EncryptionController
 
     private string? ExplainFailedHandshakes(PeerSession[] timedOut) => timedOut is not [var first, ..] ? null
         : $"WireGuard's handshakes with {NodeList.Describe(timedOut.Select(session => session.Peer))} fail: check that {first.Peer} is up, "
-            + $"and that UDP passes between port {options.Encryption.Port + first.Device} here and port {first.EndpointPort} of {first.Vteps[0]}";
+            + $"and that UDP is allowed between port {options.Encryption.Port + first.Device} here and port {first.EndpointPort} of {first.Vteps[0]}";
 
     private string? ExplainOldKey() => keys.ObsoleteDuration > OverdueAfter && NodeList.Describe(
         controller.Sessions.Where(session => session.OwnKey == keys.Keys[0].Key && handshakes.IsInUse(session.Keys))

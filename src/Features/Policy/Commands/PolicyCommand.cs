@@ -20,7 +20,7 @@ internal sealed class PolicyCommand(CommonOptions common)
     };
     private readonly Option<string> _namespace = new("--namespace", "-n")
     {
-        Description = "The namespace of policies that name none", HelpName = "NAME", DefaultValueFactory = _ => "default",
+        Description = "The namespace for policies that don't specify one", HelpName = "NAME", DefaultValueFactory = _ => "default",
     };
 
     public static Command Create(CommonOptions common, Action<Command, string[]> setExamples) => new PolicyCommand(common).Create(setExamples);

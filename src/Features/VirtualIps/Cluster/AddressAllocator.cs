@@ -47,7 +47,7 @@ internal static class AddressAllocator
             return new Rejection(RejectionCode.AddressInUse, inUse);
         return new Rejection(RejectionCode.AddressInUse, OtherAllocations(state, requested, request.Owner.Uid).All(u => CanShare(u, request))
             ? $"{inUse}: with externalTrafficPolicy Local, only Services with the same namespace and selector share an address"
-            : $"{inUse}, which does not share it by the same key, or has one of its ports");
+            : $"{inUse}, whose sharing key differs or whose ports conflict");
     }
 
     private static IpAddress? Choose(State state, Command.AllocateIp request)

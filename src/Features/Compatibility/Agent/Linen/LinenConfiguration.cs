@@ -68,7 +68,7 @@ public sealed record LinenConfiguration(
 
     private static InterfaceName LinuxBridgeOf(CniResult? previous)
     {
-        const string Rule = "that of the plugin \"bridge\": put linen after it in the list of plugins";
+        const string Rule = "the result of the plugin \"bridge\": put linen after it in the list of plugins";
         if (previous is null)
             throw new CniJsonException("prevResult", null, Rule);
         return previous.Interfaces.FirstOrDefault(i => i.Sandbox.Length == 0) is { } first && InterfaceName.TryParse(first.Name, null, out var name)

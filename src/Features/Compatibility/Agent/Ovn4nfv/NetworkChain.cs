@@ -15,7 +15,7 @@ public sealed record NetworkChain(string Namespace, ImmutableArray<string> Hops,
     ImmutableArray<ChainEnd> Left, ImmutableArray<ChainEnd> Right)
 {
     private const string Path = "spec.routingSpec";
-    private const string ExpectedFormat = "pods' labels and networks in turn, like app=slb,dync-net1,app=ngfw";
+    private const string ExpectedFormat = "alternating pod labels and network names, like app=slb,dync-net1,app=ngfw";
 
     /// <exception cref="FormatException">A value is wrong; the message names its path.</exception>
     public static NetworkChain Read(Ovn4nfvObject stored)
