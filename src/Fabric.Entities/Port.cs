@@ -224,7 +224,7 @@ public sealed class Port : IEntity<PortState>
         PortStage.Requested or PortStage.Plumbing when IsSameRequest(state, desired) => Decision.WaitFor(AttachTopic),
         // The recorded attachment no longer exists: detach it and refuse; the runtime retries.
         PortStage.Ready when state.IsOrphaned || state.Request!.BootId != desired.BootId => Decision.WaitFor(
-            AttachTopic, new PortEvent.DetachRequested(state.Attempt + 1, "orphaned, and ADD came instead of DEL")),
+            AttachTopic, new PortEvent.DetachRequested(state.Attempt + 1, "orphaned: a new CNI ADD arrived without a prior DEL")),
         PortStage.Ready when IsSameRequest(state, desired) => Decision.AcceptAndReply(new Reply.Attached(state)),
         PortStage.Requested or PortStage.Plumbing or PortStage.Ready => Decision.Reject(RejectionCode.AttachmentConflict, DescribeConflict(state, desired)),
         _ => Decision.Reject(RejectionCode.Detaching, "the attachment is still being detached"),

@@ -75,7 +75,7 @@ internal sealed class UnderlayWatch(NodeOptions options, NodeParameters node, Ti
             if (lost.Length > 0)
                 return OnAddressLost(string.Join(", ", lost));
             if (!node.SetsTunnelSource && !peers.IsEmpty && Underlay.NeedsExplicitSource(node.Vteps, peers))
-                return ($"packets to other nodes would leave from another address than {string.Join(", ", node.Vteps)}", null);
+                return ($"packets to other nodes would have a source address other than {string.Join(", ", node.Vteps)}", null);
             // An address stays in use as long as the Node object lists it, regardless of the order.
             return NextAddresses.All(next => node.Vteps.Any(v => v.IsV6 == next.IsV6 && nodeAddresses.Contains(v)))
                 ? CheckMtu(Underlay.FindMtu(node.Vteps, peers), !peers.IsEmpty)

@@ -63,7 +63,7 @@ internal sealed class DelegatedAddresses(IEntityHost host, NodeProjection projec
             {
                 return (address, $"IPAM plugin {desired.IpamPlugin} chose it, but "
                     + (pool?.Cidr is { } cidr ? $"this node's pod CIDR is {cidr}" : $"this node has no {(address.IsV6 ? "IPv6" : "IPv4")} pod CIDR")
-                    + ", and other nodes can't reach pods outside of that; give the plugin a range in it, or attach to a virtual network", false);
+                    + ", and other nodes can't reach pods outside the pod CIDR; give the plugin a range in it, or attach to a virtual network", false);
             }
             var decision = s_poolRules.Decide(pool, new AddressPool.Command.Allocate(desired.Attachment, address), time.GetUtcNow());
             if (decision is Decision.Rejected { Reason: var reason })

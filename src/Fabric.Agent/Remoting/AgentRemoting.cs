@@ -88,7 +88,7 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
             }
             catch (Exception e)
             {
-                _lastError = $"this agent can't join the others: {e.Message}";
+                _lastError = $"this agent can't join the other agents: {e.Message}";
                 log.LogWarning("remoting: this agent can't join the Akka cluster, retrying: {Reason}", e.Message);
                 changes.Raise();
             }
@@ -113,7 +113,7 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
         NodeName node, IPAddress? underlay, string request, Action<int> onStatus, Stream response, CancellationToken cancellationToken)
     {
         if (_cluster is not { Status: { System: { } system } status } cluster)
-            throw new IOException($"this agent is not connected to the others{((_cluster?.JoinFault ?? _lastError) is { } reason ? $": {reason}" : "")}");
+            throw new IOException($"this agent is not connected to other agents{((_cluster?.JoinFault ?? _lastError) is { } reason ? $": {reason}" : "")}");
         if (UnreachableIn(cluster).Contains(node.Value))
             throw new IOException($"node {node}'s agent does not answer {options.NodeName}; 'fabric members' shows whether other nodes reach it");
         // While member slots (leases to join the Akka cluster) are free, each running agent has one, so an agent without a slot is stopped.
@@ -122,7 +122,7 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
         if (target is null && !isStopped)
             target = status.AddressOf(node.Value) ?? (underlay is null ? null : AgentCluster.AddressOf(new IPEndPoint(underlay, address.Port)));
         if (target is null)
-            throw new IOException($"node {node}'s agent is not in the cluster of agents; 'fabric members' shows which are");
+            throw new IOException($"node {node}'s agent is not in the cluster of agents; 'fabric members' shows its state");
         await RemoteRequest.SendAsync(system, target, request, onStatus, response, cancellationToken);
     }
 
@@ -136,7 +136,7 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
         NodeName? leader, Func<bool, string> request, Action<int> onStatus, Stream response, CancellationToken cancellationToken)
     {
         if (_cluster is not { Status: { System: { } system } status } cluster)
-            throw new IOException("this agent is not connected to the others");
+            throw new IOException("this agent is not connected to other agents");
         var isMember = !status.IsClient;
         var target = isMember ? cluster.Members.FirstOrDefault(m => m.Node == leader?.Value)?.Address : cluster.Contacts.Current;
         if (target is null)

@@ -115,10 +115,10 @@ public sealed class AddressCauses(NodeHistory history)
     {
         if (state.Networks.Values.SelectMany(n => n.Subnets.Select(s => (n.Network, s.Cidr))).FirstOrDefault(s => s.Cidr.Contains(address))
             is { Cidr.PrefixLength: > 0 } subnet)
-            return $"{address} is in subnet {subnet.Cidr} of network {subnet.Network}, but in no node's block that this node knows";
+            return $"{address} is in subnet {subnet.Cidr} of network {subnet.Network}, but not in any known node's block";
         return state.Bridge.Configured?.ClusterCidrs.FirstOrDefault(c => c.Contains(address)) is { PrefixLength: > 0 } cluster
-            ? $"no pod has {address}: it is in the cluster CIDR {cluster}, but in no node's block that this node knows"
-            : $"{address} is outside the cluster: no pod has such an address, and no node's tunnels end there";
+            ? $"no pod has {address}: it is in the cluster CIDR {cluster}, but not in any known node's block"
+            : $"{address} is outside the cluster: it is neither a pod address nor a node's tunnel endpoint";
     }
 
     /// <summary>Describes the reserved addresses of a pod CIDR: the first three and the last (docs/reference/pod-network.md).</summary>
@@ -131,7 +131,7 @@ public sealed class AddressCauses(NodeHistory history)
             if (address == block.At(1))
                 return "the gateway of";
             if (address == block.At(2))
-                return "the node itself, as its pods see it, in";
+                return "the node's pod-facing address in";
             if (!block.IsV6 && address == block.Last)
                 return "the reserved broadcast address of";
         }

@@ -34,7 +34,7 @@ internal sealed class ConflistReconciler(string path, string? binDir, string soc
         var portmap = await VersionsOfAsync("portmap", "portmap is omitted from the network configuration, and Fabric serves hostPort itself");
         var pluginVersions = new List<ImmutableArray<string>>();
         foreach (var type in Read() is { } before ? Conflist.ThirdPartyPlugins(before) : [])
-            pluginVersions.Add(await VersionsOfAsync(type, $"{type}, which is not Fabric's, is in the network configuration, and the runtime can't call it"));
+            pluginVersions.Add(await VersionsOfAsync(type, $"the runtime can't call the third-party plugin {type} in the network configuration"));
         // Querying the plugins takes time, so preserve entries that were added meanwhile.
         var existing = Read();
         var list = Conflist.Build(socket, portmap, existing, pluginVersions.Where(v => !v.IsEmpty), HasIptables);

@@ -44,7 +44,7 @@ public static class ArchiveTls
     public static string DescribeFailure(Exception failure) => failure switch
     {
         OperationCanceledException or { InnerException: OperationCanceledException } => "it does not answer",
-        HttpRequestException { HttpRequestError: HttpRequestError.ResponseEnded } => "it closes the connection, as it does for an untrusted certificate",
+        HttpRequestException { HttpRequestError: HttpRequestError.ResponseEnded } => "it closed the connection, and may not trust the client certificate",
         _ => (failure.InnerException ?? failure).Message,
     };
 

@@ -62,7 +62,7 @@ internal sealed class RoutePlanner(EvidenceSource source, int maxLegs)
         var isTruncated = LimitLegs(routes, failed) | ranked.Skip(maxLegs).Any(client => client.Period.IsOpen);
         var notes = records.SelectMany(node => node.Value.Gaps, (node, gap) => $"Node {node.Key}: {gap}.").Append(target.Note).OfType<string>().ToList();
         if (isTruncated)
-            notes.Add($"The rules were evaluated for {maxLegs} pairs of a client and a target, those with failed attempts first. Name a pod to see another.");
+            notes.Add($"The rules were evaluated for {maxLegs} client-target pairs only, those with failed attempts first. Name a pod to check others.");
         return new RoutePlan(connection, routes, attempts, notes) { IsTruncated = isTruncated };
     }
 

@@ -8,7 +8,7 @@ namespace Fabric.FlowRecords.Agent;
 /// <summary>Finds the policy rule that allowed or denied a local pod's connection, as <c>explain drop</c> does. Not thread-safe.</summary>
 internal sealed class FlowVerdicts
 {
-    private static readonly TrafficDecision s_unexplained = new(TrafficVerdict.Denied, "dropped by a policy; fabric why names it");
+    private static readonly TrafficDecision s_unexplained = new(TrafficVerdict.Denied, "dropped by a policy; 'fabric why' shows which one");
 
     // The evaluator caches the peer sets that it has indexed.
     private PolicyEvaluator _evaluator = new(PolicyState.Empty);

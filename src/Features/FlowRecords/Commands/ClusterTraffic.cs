@@ -99,7 +99,7 @@ internal sealed record ClusterTraffic(
                     responses.Add(TrafficReader.Read(fileNodes.Key, fileNodes.First(), query, cancellationToken));
                 else
                     unresponsive.AddRange(
-                        fileNodes.Select(node => new UnresponsiveNode(node, $"{fileNodes.Key} is beside several journals: give each node a folder")));
+                        fileNodes.Select(node => new UnresponsiveNode(node, $"{fileNodes.Key} matches several journals: use one directory per node")));
             }
             catch (JournalException e)
             {

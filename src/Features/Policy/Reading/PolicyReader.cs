@@ -62,7 +62,7 @@ public static partial class PolicyReader
         if (policy.Ref.Kind != NetworkPolicyObject.Resource.Kind && metadata.Annotations?.ContainsKey(EgressDomains) == true)
         {
             problems.Add(new PolicyProblem($"metadata.annotations[{EgressDomains}]", "set",
-                "only a NetworkPolicy can have it, and a ClusterNetworkPolicy has domainNames; it has no effect"));
+                "only a NetworkPolicy supports this annotation (in a ClusterNetworkPolicy, use domainNames); it has no effect"));
         }
         return policy with { IsAudited = isAudited, Problems = problems.ToImmutable() };
     }

@@ -52,7 +52,7 @@ internal sealed class LocalPools(
         if (link.Entities?.Get(IpAllocator.Stream) is not { } allocator)
             return StoreRequest.NotConnected;
         if (!blocks.CanGrow)
-            return new AskResult.Unavailable("this node has not seen yet that the cluster's upgrade is final");
+            return new AskResult.Unavailable("this node is waiting for the cluster's upgrade to be finalized");
         cancellationToken.ThrowIfCancellationRequested();
         cluster.Seed(allocator);
         var result = await allocator.AskAsync(command, cancellationToken, pod?.ToObjectRef());
@@ -95,7 +95,7 @@ internal sealed class LocalPools(
         {
             var failure = Owns(pool, block)
                 ? await blocks.AddAsync(IdOf(pool, block.Cidr.IsV6), block, cluster.CauseOf())
-                : new AskResult.Unavailable($"the cluster has taken {block.Cidr} back from this node");
+                : new AskResult.Unavailable($"block {block.Cidr} is no longer assigned to this node");
             if (failure is not null)
                 return failure;
         }
