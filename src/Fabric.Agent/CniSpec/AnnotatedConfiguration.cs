@@ -44,7 +44,7 @@ internal static class AnnotatedConfiguration
                 if (configuration.Ipam is { } ipam)
                 {
                     return Invalid(PodAnnotations.NetworkKey, networkText,
-                        $"absent: IPAM plugin {ipam.Type} assigns the addresses, and a virtual network does so itself");
+                        $"absent: IPAM plugin {ipam.Type} assigns the addresses, so the pod can't join a virtual network");
                 }
                 (network, applied) = (name, applied | AppliedAnnotations.Network);
             }

@@ -91,7 +91,8 @@ public static class NodeNetworkReport
         ? [Condition("ConnectionPressure", "True", load.IsFull ? "TrackerFull" : "TrackerNearlyFull", fault, agent.At, previous)] : [];
 
     private static ObjectCondition[] RefusalCondition(AgentStatus agent, NodeNetworkStatus? previous) => agent.Refusals is [var first, .. var more]
-        ? [Condition("FlowsRefused", "True", "Refused", $"{first}{(more.IsEmpty ? "" : $"; and of {more.Length} more objects")}", agent.At, previous)]
+        ? [Condition("FlowsRefused", "True", "Refused", $"{first}{(more.IsEmpty ? "" : $"; also refused: flows of {more.Length} more objects")}",
+            agent.At, previous)]
         : [];
 
     private static ObjectCondition Condition(

@@ -25,7 +25,7 @@ internal sealed class CauseView(TextWriter output, DateTimeOffset now)
         if (result.Flows.IsEmpty)
             output.Write($"{result.Remark}\n");
         if (result.OmittedCount > 0)
-            output.Write($"Flows of {result.OmittedCount} other causes match too: give more of the match to see them.\n");
+            output.Write($"Flows of {result.OmittedCount} other causes match too: specify more match fields to see them.\n");
         if (result.Drift is { } drift)
             output.Write($"found on the bridge as drift: {CauseLines.Format(drift, now)}\n");
     }

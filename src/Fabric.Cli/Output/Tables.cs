@@ -154,7 +154,7 @@ internal static class Tables
         if (result.Drift is { } drift)
         {
             output.Write($"# drift found {Humanize.Time(drift.FoundAt, result.At)} and not repaired: {drift.Foreign} foreign flows, "
-                + $"{drift.Missing} missing; at most 20 of each are known\n");
+                + $"{drift.Missing} missing; at most 20 of each are recorded\n");
         }
         output.Write($"# {result.Flows.Length} flows on {result.Bridge ?? "no bridge yet"}\n");
     }

@@ -17,7 +17,7 @@ internal static class NetworkMerge
             if (Find(merge.Stored, network.Name) is { } other && !IsSame(other, network) && other != Find(merge.Base, network.Name) && !other.Nodes().IsEmpty)
             {
                 merge.Conflicts.Add($"network {network.Name} was created with {network.Describe()}, and again with {other.Describe()}; "
-                    + $"the first stays: recreate its pods on {AddressSpace.ListNodes(other.Nodes())}");
+                    + $"the first definition is kept: recreate its pods on {AddressSpace.ListNodes(other.Nodes())}");
             }
         }
 

@@ -24,7 +24,7 @@ internal sealed partial class PciFunctions(string devices = PciFunctions.Devices
             return (null, $"the PCI address of a device of this node; {Devices} lists them");
         var physical = Path.Combine(function, "physfn");
         if (!Directory.Exists(physical))
-            return (null, "that of a virtual function, and this device is not one");
+            return (null, "the PCI address of a virtual function, and this device is not one");
         var nic = TargetOf(physical);
         var ports = PortsOf(physical);
         if (ports.FirstOrDefault(p => p.SwitchId.Length > 0 && UplinkName().IsMatch(p.PortName)) is not { } uplink)
@@ -33,13 +33,13 @@ internal sealed partial class PciFunctions(string devices = PciFunctions.Devices
                 + $"devlink dev eswitch set pci/{nic} mode switchdev");
         }
         if (NumberOf(physical, address) is not { } number)
-            return (null, $"a virtual function that its NIC {nic} lists");
+            return (null, $"a virtual function listed in sysfs under its NIC {nic}");
         // A SmartNIC also has representors for other hosts' VFs. Their names begin with a controller number, so prefer a name without one.
         var representor = ports.Where(p => p.SwitchId == uplink.SwitchId && FunctionName().Match(p.PortName) is { Success: true } match
                 && int.Parse(match.Groups["number"].ValueSpan, CultureInfo.InvariantCulture) == number)
             .OrderBy(p => p.PortName.StartsWith('c')).FirstOrDefault();
         return representor is null
-            ? (null, $"a virtual function with a representor, and NIC {nic} shows none for its function {number}")
+            ? (null, $"a virtual function with a representor, and NIC {nic} has no representor for VF {number}")
             : (new VfTopology(number, uplink.Device, representor.Device, DevicesOf(address), HasUserspaceDriver(function)), null);
     }
 

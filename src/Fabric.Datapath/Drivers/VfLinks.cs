@@ -53,7 +53,7 @@ internal sealed class VfLinks(RouteNetlink host, NetworkNamespace hostNamespace,
             var mac = spec.Mac ?? function.Mac.ToPhysical();
             if (!mac.Equals(function.Mac.ToPhysical()) && !TrySetMac(function, mac) && function.NetDevice is null)
             {
-                throw AttachError($"its NIC can't set the MAC of virtual function {function.Address}, so the program that drives the function must; "
+                throw AttachError($"its NIC can't set the MAC of virtual function {function.Address}, so the pod's application must set it; "
                     + "remove mac from the request");
             }
             host.ChangeLink(representor.Index, new LinkChange { Alias = LinkAlias.OfRepresentor(attachment), MtuBytes = spec.MtuBytes });

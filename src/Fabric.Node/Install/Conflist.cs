@@ -121,7 +121,7 @@ public static class Conflist
         if (entry[CniProtocol.ShapesIngressKey] is { } shapes && !JsonNode.DeepEquals(shapes, desiredEntry[CniProtocol.ShapesIngressKey]))
             yield return Change(CniProtocol.ShapesIngressKey, shapes, desiredEntry[CniProtocol.ShapesIngressKey]);
         if (!JsonNode.DeepEquals(entry[Capabilities], desiredEntry[Capabilities]))
-            yield return Change(Capabilities, entry[Capabilities], desiredEntry[Capabilities]) + " (false turns one off)";
+            yield return Change(Capabilities, entry[Capabilities], desiredEntry[Capabilities]) + " (to disable a capability, set it to false)";
 
         static string Change(string key, JsonNode? oldValue, JsonNode? newValue) =>
             $"{key} was {oldValue?.ToJsonString() ?? "absent"} and is {newValue?.ToJsonString() ?? "absent"}";

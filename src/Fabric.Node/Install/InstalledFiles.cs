@@ -61,7 +61,7 @@ public sealed class InstalledFiles(string stateDir)
             var name = paths?.ToHostPath(path) ?? path;
             if (!Directory.Exists(Path.GetDirectoryName(path)))
             {
-                report($"{name} may be left: its directory does not exist; run this where the agent ran, with the same mounts");
+                report($"{name} may still be installed: its directory does not exist here; run this where the agent ran, with the same mounts");
                 isClean = false;
                 continue;
             }
@@ -74,7 +74,7 @@ public sealed class InstalledFiles(string stateDir)
             var isThirdParty = isChanged && Path.GetFileName(path) is RuntimeDirectories.Loopback or RuntimeDirectories.Portmap;
             if (isChanged && !isThirdParty)
             {
-                report($"{name} is left: it has been changed since Fabric wrote it");
+                report($"{name} was not removed: it has been changed since Fabric wrote it");
                 isClean = false;
                 continue;
             }

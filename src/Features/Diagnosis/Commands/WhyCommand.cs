@@ -24,12 +24,13 @@ internal sealed class WhyCommand(CommonOptions common)
 
     private readonly Argument<string?> _target = new("DST")
     {
-        Description = "The same, or a Service (svc/db), a DNS name or a URL. It may end with :PORT", Arity = ArgumentArity.ZeroOrOne,
+        Description = "A pod, a workload, an address, a Service (svc/db), a DNS name or a URL. It may end with :PORT",
+        Arity = ArgumentArity.ZeroOrOne,
     };
 
     private readonly Option<string?> _namespace = new("--namespace", "-n")
     {
-        Description = "The namespace of unqualified names. Default: kubectl's current one, and for DST the source's", HelpName = "NAME",
+        Description = "The namespace of unqualified names. Default: kubectl's current namespace; for DST, SRC's namespace", HelpName = "NAME",
     };
 
     private readonly Option<bool> _allNamespaces = new("--all-namespaces", "-A") { Description = "List what failed in the whole cluster" };
@@ -45,7 +46,8 @@ internal sealed class WhyCommand(CommonOptions common)
 
     private readonly Option<ushort?> _port = new("--port", "-p")
     {
-        Description = "The destination port. Default: those that were used, or the Service's. Between two pods or addresses, a ping", HelpName = "N",
+        Description = "The destination port. Default: the ports in recorded traffic, or the Service's ports; ICMP ping between two pods or addresses",
+        HelpName = "N",
     };
 
     private readonly Option<bool> _new = new("--new") { Description = "Evaluate the rules for a new connection (default)" };
@@ -63,7 +65,7 @@ internal sealed class WhyCommand(CommonOptions common)
     public Command Make()
     {
         var command = new Command(Name,
-            "Says why connections from SRC to DST work or fail, since when, and what to do. With one name or none, it lists what failed, by cause. "
+            "Says why connections from SRC to DST work or fail, since when, and what to do. Without DST, it lists failed connections by cause. "
             + "With an address alone, it shows that address's owner. Exit code 1: something fails at the end of the range.")
         {
             _source, _target, _namespace, _allNamespaces, _context, _since, _until, _port, _protocol, _new, _established, _history.Journals, _noConfirm,

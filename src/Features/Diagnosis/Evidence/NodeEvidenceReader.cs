@@ -125,7 +125,7 @@ internal static class NodeEvidenceReader
         var losses = TrafficReader.Read(path, new NodeName("it"), onlyLosses, cancellationToken).Losses
             .Select(loss => $"{loss.Description}, last at {Rfc3339TimeConverter.Text(loss.Last)}");
         var truncationNote = truncatedAt is { } at && at > query.Since
-            ? $"its attempts before {Rfc3339TimeConverter.Text(at)} were too many to read: choose a shorter time"
+            ? $"its connection attempts before {Rfc3339TimeConverter.Text(at)} exceed the query limit: choose a shorter time range"
             : null;
         return new NodeAttempts(true, flows, [.. losses.Append(truncationNote).OfType<string>()]);
     }

@@ -99,7 +99,7 @@ internal static class Incidents
             ( > 0, _) =>
                 $"{DiagnosisText.Count(attempts, "attempt")} {(attempts == 1 ? "was" : "were")} {outcome}, "
                 + $"the last at {DiagnosisText.Time(failures.Max(a => a.Time))}.",
-            (_, Cause.Mtu) => "Connections are established, and stall when they send more.",
+            (_, Cause.Mtu) => "Connections are established, but stall when they send large packets.",
             (_, Cause.SwitchDown or Cause.ConntrackFull) => "Attempts can't be recorded in this state.",
             _ when LiesBetweenFailures(parts, period) => "Its failed attempts are counted with the other incidents of that minute.",
             _ => "No failed attempt was recorded.",

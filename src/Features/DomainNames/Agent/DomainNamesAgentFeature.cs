@@ -31,7 +31,7 @@ public sealed class DomainNamesAgentFeature : AgentFeature
     public override void CheckOptions(NodeOptions options, OptionValues values)
     {
         if (options is { Kubernetes: null, Dns: { RecordsAll: true, Resolvers.IsEmpty: true } })
-            values.Fail("dns-records", "without Kubernetes no resolver is known; name them with --dns-resolvers");
+            values.Fail("dns-records", "without Kubernetes the DNS resolvers can't be discovered; set --dns-resolvers");
     }
 
     public override IFlowSource NewFlowSource(NodeOptions options) => new DnsFlowSource(options.Dns.RecordsAll);

@@ -64,7 +64,8 @@ internal sealed class DomainCommands : ICommandSource, IConditionCheck
         else if (selected is not null)
             output.Write($"no DNS answer on {result.Node} matches {selected}\n");
         else
-            output.Write($"no DNS answers on {result.Node}. The agent reads those of pods whose rules have domain names, and all with --dns-records on\n");
+            output.Write($"no DNS answers on {result.Node}. The agent records them for pods whose policy rules have domain names, "
+                + "or for all pods with --dns-records on\n");
 
         if (result.Resolvers is { IsEmpty: false } resolvers)
             output.Write($"\ntrusted resolvers: {string.Join(", ", resolvers)}\n");

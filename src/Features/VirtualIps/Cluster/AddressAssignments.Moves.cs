@@ -69,7 +69,7 @@ public sealed partial class AddressAssignments
         if (before?.Node is not { } node)
             return before is null ? "it is new" : "a node may announce it again";
         if (state.Failed.TryGetValue(node, out var failure))
-            return $"node {node} can't: {failure.Reason}";
+            return $"node {node} can't announce it: {failure.Reason}";
         if (candidates?.Contains(node) == false && state.Nodes.Contains(node))
             return moveReason is null ? $"node {node} has no endpoint of its Service any more" : $"node {node} is no longer eligible: {moveReason}";
         return $"node {node} is no longer eligible: {sync?.Nodes.GetValueOrDefault(node) ?? "it is not a cluster member"}";
@@ -81,7 +81,7 @@ public sealed partial class AddressAssignments
             return "its Service has externalTrafficPolicy Local, and no eligible node has an endpoint";
         var possible = state.Nodes.Where(n => candidates?.Contains(n) != false).ToList();
         var named = string.Join(", ", possible.Take(MaxNamed).Select(n => $"{n} ({state.Failed[n].Reason})"));
-        return possible.Count == 0 ? NoNodeReason : $"none of {named}{(possible.Count > MaxNamed ? $" and {possible.Count - MaxNamed} more" : "")} can";
+        return possible.Count == 0 ? NoNodeReason : $"it failed on {named}{(possible.Count > MaxNamed ? $" and {possible.Count - MaxNamed} more" : "")}";
     }
 
     private static bool IsSame(ImmutableArray<NodeName>? a, ImmutableArray<NodeName>? b) =>
