@@ -90,7 +90,7 @@ public sealed class CauseTests
     [Theory]
     [InlineData("10.244.1.3", "pod default/db-0's, and forwards", "attachment requested")]
     [InlineData("10.244.1.1", "the gateway of this node's block", "node node-a is up")]
-    [InlineData("10.244.1.2", "the node itself, as its pods see it", "node node-a is up")]
+    [InlineData("10.244.1.2", "the node's pod-facing address", "node node-a is up")]
     [InlineData("10.244.1.9", "free: it is in this node's block 10.244.1.0/24", "node node-a is up")]
     [InlineData("192.0.2.10", "this node's own tunnel endpoint", "node node-a is up")]
     [InlineData("192.0.2.11", "node node-b's tunnel endpoint", "node node-b is up")]

@@ -96,7 +96,7 @@ public sealed class NetworkObjectTests
         await world.DoAsync(Create("10.9.0.0/24"));
         world.Objects.Put(Blue, Wish("10.8.0.0/24"));
         await world.Until(() => world.Report(Blue) is not null);
-        Assert.StartsWith("False Conflict 1: there is a network blue that is not this object's, with VNI 4096 and 10.9.0.0/24",
+        Assert.StartsWith("False Conflict 1: network blue already exists, with VNI 4096 and 10.9.0.0/24",
             world.Say(Blue), StringComparison.Ordinal);
         Assert.Null(world.Report(Blue)!.Vni);
         world.Objects.Delete(Blue);

@@ -89,7 +89,7 @@ public sealed class CniInstallerTests : IDisposable
         Assert.False(new InstalledFiles(At("state")).Remove(said.Add));
         Assert.Equal(["bridge", "ovs"], Directory.GetFiles(At("bin")).Select(Path.GetFileName).Order());
         Assert.Empty(Directory.GetFiles(At("conf")));
-        Assert.Contains(said, s => s.Contains("ovs is left", StringComparison.Ordinal));
+        Assert.Contains(said, s => s.Contains("ovs was not removed", StringComparison.Ordinal));
         // The next attempt finds only what was left.
         File.Delete(At("bin", "ovs"));
         Assert.True(new InstalledFiles(At("state")).Remove(said.Add));
@@ -242,7 +242,7 @@ public sealed class CniInstallerTests : IDisposable
         Plugin("old-cni", """echo '{"cniVersion":"0.2.0","supportedVersions":["0.1.0","0.2.0"]}'""");
         var warnings = new List<string>();
         await Installer(log: new ListLogger<CniInstaller>(warnings)).ReconcileAsync(isReady: true);
-        Assert.Contains("old-cni, which is not Fabric's", Assert.Single(warnings, w => w.Contains("it speaks CNI 0.1.0", StringComparison.Ordinal)), StringComparison.Ordinal);
+        Assert.Contains("third-party plugin old-cni", Assert.Single(warnings, w => w.Contains("it speaks CNI 0.1.0", StringComparison.Ordinal)), StringComparison.Ordinal);
         Assert.Equal(["fabric-cni", "old-cni"], Types());
     }
 
@@ -307,7 +307,7 @@ public sealed class CniInstallerTests : IDisposable
         File.WriteAllText(At("conf", "10-fabric.conflist"), """{"cniVersion":"1.0.0","name":"other","plugins":[{"type":"bridge"}]}""");
         var said = new List<string>();
         Assert.False(new InstalledFiles(At("state")).Remove(said.Add));
-        Assert.Contains(said, s => s.Contains("10-fabric.conflist is left", StringComparison.Ordinal));
+        Assert.Contains(said, s => s.Contains("10-fabric.conflist was not removed", StringComparison.Ordinal));
     }
 
     [Fact]

@@ -127,7 +127,7 @@ public abstract class ArchiveContract
         Assert.Equal("its history before 2026-05-04T04:00:00.000Z is no longer kept", Assert.Single((await rig.RestoreAsync(At(1))).Gaps));
         await rig.MustEqualOriginalAsync(At(126), At(240));
         var newest = (await rig.Catalog.ListHourAsync(rig.Node.Name, At(240), default)).Sum(segment => segment.SizeBytes);
-        Assert.Matches("before 2026-05-04T06:00.*choose a shorter time", Assert.Single((await rig.RestoreAsync(At(126), maxBytes: newest)).Gaps));
+        Assert.Matches("before 2026-05-04T06:00.*narrow the time range", Assert.Single((await rig.RestoreAsync(At(126), maxBytes: newest)).Gaps));
     }
 
     [SkippableFact]

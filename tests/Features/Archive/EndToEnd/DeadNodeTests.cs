@@ -28,7 +28,7 @@ public sealed class DeadNodeTests(ArchiveLab lab, ITestOutputHelper output) : IC
         lab.Second.Agent!.Kill();
         await DomainLab.UntilAsync(async () => (await FabricTool.RunAsync(lab.First, "members")).Stdout.Contains("unreachable", StringComparison.Ordinal), "it is unreachable");
         Assert.Equal(original, await AnswersAsync(scenes, until));
-        await MustSayAsync("its agent does not answer, so only the time until", "why", "bystander", "neighbor:8080", "-n", v4.Ns);
+        await MustSayAsync("its agent does not answer, so there is no data after", "why", "bystander", "neighbor:8080", "-n", v4.Ns);
 
         await lab.Api.DeleteAsync(NodeObject.Resource, null, Dead, null, default);
         (await FabricTool.RunAsync(lab.First, "node", "remove", Dead, "--force")).MustEndWith(0);

@@ -70,7 +70,7 @@ public sealed class NetworkChainTests
 
     [Theory]
     [InlineData("Bridging", Demo, "spec.chainType must be Routing, not 'Bridging'")]
-    [InlineData("Routing", "", "spec.routingSpec.networkChain must be pods' labels and networks in turn, like app=slb,dync-net1,app=ngfw, not ''")]
+    [InlineData("Routing", "", "spec.routingSpec.networkChain must be alternating pod labels and network names, like app=slb,dync-net1,app=ngfw, not ''")]
     [InlineData("Routing", "app=slb,app=ngfw", "not 'app=slb,app=ngfw': see 'app=ngfw'")]
     [InlineData("Routing", "app=slb,dync-net1", "see 'dync-net1'")]
     [InlineData("Routing", "app=s lb", "see 'app=s lb'")]

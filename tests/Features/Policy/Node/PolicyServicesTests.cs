@@ -73,7 +73,7 @@ public sealed class PolicyServicesTests
         await node.UntilAsync(s => s.Pods.ContainsKey("default/db-0"));
         await node.SettleAsync();
         const string missing = "this agent may not read Services and EndpointSlices: apply the ClusterRole of this release's manifests";
-        Assert.Equal($"isolated pods reach every Service that has endpoints outside of the pods' addresses, because {missing}",
+        Assert.Equal($"isolated pods reach every Service that has endpoints outside the pod network, because {missing}",
             Assert.Single(node.Follower.GetStatus().Conditions));
         Assert.Contains(node.Api.Lines, line => line.Contains("apply the ClusterRole of this release's manifests", StringComparison.Ordinal));
 

@@ -111,7 +111,7 @@ public sealed class ServiceTableTests
                 "spec.ports[2].port is 70000: write a port from 1 to 65535",
                 "spec.ports[3].protocol is DCCP: only TCP, UDP and SCTP are served",
                 "spec.ports[4].name is http: an earlier port has the same name and protocol, and that one is served",
-                "spec.loadBalancerSourceRanges[0] is 10.0.0.0: write ADDRESS/PREFIX; until then it admits no client",
+                "spec.loadBalancerSourceRanges[0] is 10.0.0.0: not a valid CIDR, so it matches no client",
                 "EndpointSlice web-4, endpoints[0].addresses[0] is 127.0.0.1: a loopback address, so this endpoint is skipped",
                 "EndpointSlice web-4, endpoints[2].addresses[0] is fd00::1: not an IPv4 address, so this endpoint is skipped",
             ], _services.Problems["shop/web"].Select(p => $"{p}"));

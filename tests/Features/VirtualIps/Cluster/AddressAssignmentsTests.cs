@@ -32,12 +32,12 @@ public sealed class AddressAssignmentsTests
     {
         Sync("a b", "192.0.2.1");
         var (first, second) = _state.AddressesOn(new NodeName("a")).IsEmpty ? ("b", "a") : ("a", "b");
-        Assert.Equal($"node {first} announces no virtual IPs: it is silent; node {second} announces 192.0.2.1: node {first} can't: it is silent",
+        Assert.Equal($"node {first} announces no virtual IPs: it is silent; node {second} announces 192.0.2.1: node {first} can't announce it: it is silent",
             Fail(first, "it is silent"));
         Assert.Equal("", Fail(first, "another one says so too"));
         Assert.Equal($"node {second} announces no virtual IPs: Open vSwitch is away; no node announces 192.0.2.1: "
-            + "none of a (" + _state.Failed.GetValueOrDefault(new NodeName("a"), new Failure("Open vSwitch is away", At)).Reason + "), b ("
-            + _state.Failed.GetValueOrDefault(new NodeName("b"), new Failure("Open vSwitch is away", At)).Reason + ") can",
+            + "it failed on a (" + _state.Failed.GetValueOrDefault(new NodeName("a"), new Failure("Open vSwitch is away", At)).Reason + "), b ("
+            + _state.Failed.GetValueOrDefault(new NodeName("b"), new Failure("Open vSwitch is away", At)).Reason + ")",
                 Fail(second, "Open vSwitch is away"));
         Assert.Equal("", Sync("a b", "192.0.2.1"));
         Assert.Equal($"node {first} can announce virtual IPs again; node {first} announces 192.0.2.1: a node may announce it again", Return(first));

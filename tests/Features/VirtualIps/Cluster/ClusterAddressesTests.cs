@@ -89,7 +89,7 @@ public sealed class ClusterAddressesTests
         Assert.EndsWith("assigned to Service shop/tcp, shared by 'dns' with TCP/53", Give("tcp", sharing: tcp), StringComparison.Ordinal);
         Assert.StartsWith("192.0.2.1 ", Give("udp", sharing: udp), StringComparison.Ordinal);
         Assert.StartsWith("192.0.2.2 ", Give("other", sharing: udp with { Key = "other" }), StringComparison.Ordinal);
-        Assert.StartsWith("address-held: 192.0.2.1 is in use by Service shop/tcp, Service shop/udp, which does not share it by the same key",
+        Assert.StartsWith("address-held: 192.0.2.1 is in use by Service shop/tcp, Service shop/udp, whose sharing key differs or whose ports conflict",
             Give("third", desired: "192.0.2.1", sharing: tcp), StringComparison.Ordinal);
         Assert.Equal("192.0.2.1 was released by Service shop/udp: Service shop/tcp has it too, and they can't share it any more", Give("udp", sharing: tcp));
         Assert.Empty(_state.Quarantined);

@@ -13,7 +13,7 @@ namespace Fabric.Policy.Agent;
 /// <param name="membersOf">Returns a selector's members; null while they are not known.</param>
 internal sealed class ReceivedPolicies(Func<PeerSelector, ImmutableSortedSet<PolicyPeer>?> membersOf)
 {
-    private const string InitialMembersReason = "the members of policies' selectors are known";
+    private const string InitialMembersReason = "initial sync of the policies' peers";
 
     private readonly NodePolicies _latest = new();
     private readonly NodePolicies _stepwise = new();

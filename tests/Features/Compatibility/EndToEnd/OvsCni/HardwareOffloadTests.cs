@@ -156,7 +156,7 @@ public sealed class HardwareOffloadTests(HardwareLab lab) : IClassFixture<Hardwa
         await RefusedAsync("eth0", 7, "deviceID = \"eth0\" is invalid: it must be a virtual function's PCI address");
         await RefusedAsync("0000:05:00.0", 7, "a device of this node");
         await RefusedAsync("0000:04:00.0", 7, "this device is not one");
-        await RefusedAsync(SwitchdevCard.FunctionAddress(hidden), 7, "shows none for its function");
+        await RefusedAsync(SwitchdevCard.FunctionAddress(hidden), 7, "has no representor for VF");
         var taken = lab.NewFunction();
         using var pod = await lab.AddPodAsync($"\"bridge\": \"br1\", \"deviceID\": \"{SwitchdevCard.FunctionAddress(taken)}\"");
         await RefusedAsync(SwitchdevCard.FunctionAddress(taken), 11, $"still attached to {pod.Pod.ContainerId}/net1");
