@@ -64,7 +64,7 @@ internal abstract class EvidenceSource(ImmutableArray<KnownNode> nodes, Evidence
     public TeamScope? Team => _team?.Scope;
 
     /// <summary>The pods and Services that the team's namespace had connections with; null if the query is not limited to a team.</summary>
-    public TeamContacts? Contacts => _team?.Contacts;
+    public TeamPeers? Contacts => _team?.Contacts;
 
     /// <summary>Whether there are too many nodes to look up a pod name on all of them.</summary>
     public bool IsLargeCluster => IsLive && nodes.Length > MaxNodesSearched;
@@ -110,11 +110,11 @@ internal abstract class EvidenceSource(ImmutableArray<KnownNode> nodes, Evidence
     /// <summary>Limits all evidence to what a namespace-scoped user may see. Call it before the first query.</summary>
     public async Task RestrictToTeamAsync(TeamScope team)
     {
-        _team = new TeamEvidence(team, new TeamContacts([]));
+        _team = new TeamEvidence(team, new TeamPeers([]));
         var (query, flows) = (range with { Namespaces = [team.Namespace] }, new TeamFlows(team));
         var responses = await NodeQuery.ForEachAsync(
             await NodesOfAsync(team.Namespace), node => TryAsync(node, () => ReadAsync(node, EvidenceRoutes.Contacts, query)), Cancellation);
-        _team = new TeamEvidence(team, new TeamContacts([.. responses.SelectMany(response => response?.Records ?? []).Where(flows.Includes)]));
+        _team = new TeamEvidence(team, new TeamPeers([.. responses.SelectMany(response => response?.Records ?? []).Where(flows.Includes)]));
     }
 
     /// <summary>Asks every node for its addresses. Until then, only those of the underlay are sure to be known.</summary>

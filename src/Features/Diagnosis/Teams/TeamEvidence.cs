@@ -9,13 +9,13 @@ namespace Fabric.Diagnosis;
 /// <summary>
 /// Filters the input of <c>fabric why</c> for a namespace-scoped user (a team). The analysis gets only this, so its output can't reveal anything else.
 /// </summary>
-internal sealed class TeamEvidence(TeamScope team, TeamContacts contacts)
+internal sealed class TeamEvidence(TeamScope team, TeamPeers contacts)
 {
     private readonly TeamFlows _flows = new(team);
 
     public TeamScope Scope => team;
 
-    public TeamContacts Contacts => contacts;
+    public TeamPeers Contacts => contacts;
 
     public T Filter<T>(T result, EvidenceQuery query) => (T)(object)(result switch
     {

@@ -10,7 +10,7 @@ namespace Fabric.Diagnosis;
 /// A route that crosses the namespace boundary is shown only if it has a recorded attempt. Otherwise a team could probe other namespaces' rules,
 /// because any address may forward to one of their Services.
 /// </remarks>
-internal sealed class TeamRouteFilter(EvidenceSource source, TeamScope team, TeamContacts contacts)
+internal sealed class TeamRouteFilter(EvidenceSource source, TeamScope team, TeamPeers contacts)
 {
     public static Remedy AdminReferral { get; } = new("Send this answer to the cluster's administrators.");
 

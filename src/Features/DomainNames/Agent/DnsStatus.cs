@@ -39,7 +39,7 @@ internal sealed class DnsStatus(DnsInterceptor interceptor, AnswerLearner learne
         if (learner.Statistics.LastEviction is var (evictedAt, affectedPod, limit) && now - evictedAt < s_reportDuration)
         {
             yield return ("Evicting",
-                $"pod {affectedPod} has lost allowed addresses before they expired: "
+                $"pod {affectedPod} had DNS answers evicted from its egress allowlist before they expired: "
                 + $"raise --dns-max-{(limit == AnswerChange.EvictedByNames ? "names" : "addresses")}");
         }
 

@@ -19,7 +19,7 @@ internal sealed record DnsExplanation(PastNode Node, AttachmentId Pod, Connectio
         _ when Answers.FirstOrDefault(a => a.Key.IsTrusted) is { } trusted && VerdictFor(trusted) is { IsAllowed: false } denial =>
             PolicyRemedy.ForDomains(denial, [trusted.Name]),
         _ => WouldAllow(_ => Patterns)
-            ? "let the pod resolve an allowed name before it connects, or allow only this address and port by an ipBlock" : null,
+            ? "the pod must resolve an allowed name before it connects, or allow only this address and port by an ipBlock" : null,
     };
 
     /// <summary>The names in the pod's rules.</summary>

@@ -6,7 +6,7 @@ namespace Fabric.Diagnosis;
 
 /// <summary>The pods and Services that a namespace had connections with in the time range. Its users (the team) can see no others.</summary>
 /// <remarks>A route is one client's connections to the destination. It has a leg for each target pod or endpoint.</remarks>
-internal sealed class TeamContacts(IReadOnlyCollection<TrafficRecord> records)
+internal sealed class TeamPeers(IReadOnlyCollection<TrafficRecord> records)
 {
     private readonly ILookup<IpAddress, (TrafficEnd End, TrafficRecord Record)> _pods = records
         .SelectMany(record => new[] { record.Flow.Source, record.Flow.Target }, (record, end) => (End: end, Record: record))
