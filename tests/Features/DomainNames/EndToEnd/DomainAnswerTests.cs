@@ -224,7 +224,7 @@ public sealed class DomainAnswerTests(DomainLab lab)
         await UntilAsync(async () => !await pod.ReachesAsync(Address(1, v6: false), DomainPod.Briefly), "the oldest address is evicted");
         Assert.True(await neighbor.ReachesAsync(Address(1, v6: false)));
         Assert.Contains("fabric_dns_evictions_total{limit=\"addresses\"} 1000\n", Metrics(lab.Second), StringComparison.Ordinal);
-        Assert.Contains($"pod {pod.Name} has lost allowed addresses", await pod.FabricAsync("status"), StringComparison.Ordinal);
+        Assert.Contains($"pod {pod.Name} had DNS answers evicted", await pod.FabricAsync("status"), StringComparison.Ordinal);
         await UntilAsync(async () => (await pod.FabricAsync("why", pod.Name, "198.18.0.1", "--no-confirm"))
             .Contains("The answer for bucket.s3.test was evicted at", StringComparison.Ordinal), "why names the eviction");
     });
