@@ -46,7 +46,7 @@ internal sealed class AgentChecks(Kubectl kubectl, KubectlReader api)
             if (output.StartsWith('{'))
                 _statuses[node.Name] = JsonSerializer.Deserialize(output, AdminJson.Default.StatusResult)!;
             else
-                errors[node.Name] = error.Length > 0 ? error.Split('\n')[0] : "fabric status printed nothing";
+                errors[node.Name] = error.Split('\n')[0];
         });
         List<CheckResult> results = [.. nodes.Select(node =>
             Evaluate(node, reported.GetValueOrDefault(node.Name), _statuses.GetValueOrDefault(node.Name), errors.GetValueOrDefault(node.Name)))];

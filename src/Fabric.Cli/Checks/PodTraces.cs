@@ -37,8 +37,8 @@ internal sealed class PodTraces : IAsyncDisposable
         }
         catch (Exception e) when (e is CommandException or HistoryException or JournalException)
         {
-            traces.Results.Add(
-                CheckResult.Warn("trace", $"the results are not compared with the flows: {e.Message}", "use the fabric command of the agents' version"));
+            var remedy = ExecDownload.IsStreamError(e) ? "check the connection to the API server" : "use the fabric command of the agents' version";
+            traces.Results.Add(CheckResult.Warn("trace", $"the results are not compared with the flows: {e.Message}", remedy));
         }
         catch
         {
@@ -73,8 +73,8 @@ internal sealed class PodTraces : IAsyncDisposable
     {
         var bundle = Path.Combine(_folder.FullName, node.Name + JournalBundle.Extension);
         // An export needs at least one event, and this range includes the test pods' attachments.
-        await _run.Kubectl.SaveAsync(node.AgentExecArgs("fabric", "journal", "export", "-", $"--since={_run.PodTimeout.TotalSeconds + 300:0}s"), bundle,
-            _run.Interrupted);
+        var export = node.AgentExecArgs("fabric", "journal", "export", "-", $"--since={_run.PodTimeout.TotalSeconds + 300:0}s");
+        await ExecDownload.RetryAsync(() => _run.Kubectl.SaveAsync(export, bundle, _run.Interrupted));
         return await JournalBundle.UnpackAsync(bundle, Path.Combine(_folder.FullName, node.Name), _run.Interrupted);
     }
 }
