@@ -8,6 +8,7 @@ using Xunit.Abstractions;
 namespace Fabric.EndToEnd;
 
 /// <summary>Who may ask through the history server, and what.</summary>
+[Collection(KubeletLab.Users)] // Like those labs, this one links the test process to its underlay, and only one can at a time.
 [Trait("Tier", "all")]
 [Trait("Feature", "archive")]
 public sealed class TeamAccessTests(TeamLab lab, ITestOutputHelper output) : IClassFixture<TeamLab>

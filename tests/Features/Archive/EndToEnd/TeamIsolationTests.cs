@@ -6,6 +6,7 @@ using Xunit.Abstractions;
 namespace Fabric.EndToEnd;
 
 /// <summary>A team has connections with another namespace, in which every string has a marker, except its name and the peer's workload.</summary>
+[Collection(KubeletLab.Users)] // Like those labs, this one links the test process to its underlay, and only one can at a time.
 [Trait("Tier", "all")]
 [Trait("Feature", "archive")]
 public sealed class TeamIsolationTests(TeamLab lab, ITestOutputHelper output) : IClassFixture<TeamLab>
