@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 
 namespace Fabric.EndToEnd;
 
-/// <summary>The warnings and errors that agents log from now on.</summary>
+/// <summary>The warnings and errors that agents log from now on, each with its log category.</summary>
 public sealed partial class AgentComplaints(IReadOnlyList<EndToEndNode> nodes)
 {
     private readonly Dictionary<EndToEndNode, int> _from = nodes.ToDictionary(n => n, n => n.Log.Length);
@@ -10,7 +10,7 @@ public sealed partial class AgentComplaints(IReadOnlyList<EndToEndNode> nodes)
     public string[] Of(EndToEndNode node) =>
         [.. Complaint().Matches(node.Log[_from[node]..]).Select(m => m.Groups["text"].Value)];
 
-    /// <summary>No agent has said the same more often than that, whatever the numbers in it.</summary>
+    /// <summary>No component of an agent has logged the same message more often. Numbers in it are ignored.</summary>
     public void MustBeAtMost(int times)
     {
         foreach (var node in nodes)
@@ -20,7 +20,7 @@ public sealed partial class AgentComplaints(IReadOnlyList<EndToEndNode> nodes)
         }
     }
 
-    [GeneratedRegex(@"^\S+ (?:warn|fail): \S+ (?<text>.*)$", RegexOptions.Multiline)]
+    [GeneratedRegex(@"^\S+ (?:warn|fail): (?<text>.*)$", RegexOptions.Multiline)]
     private static partial Regex Complaint();
 
     [GeneratedRegex(@"\d+")]
