@@ -45,7 +45,7 @@ internal static partial class Traces
     private static partial Regex LinkNumbers();
 
     // Elements that expire tell of packets of the last seconds.
-    [GeneratedRegex(@"counter packets \d+ bytes \d+|^.*\bexpires\b.*$")]
+    [GeneratedRegex(@"counter packets \d+ bytes \d+|\t# count \d+|^.*\bexpires\b.*$")]
     private static partial Regex Counters();
 
     [GeneratedRegex(@"\(xid=0x[0-9a-f]+\)")]

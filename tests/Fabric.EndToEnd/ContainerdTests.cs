@@ -263,8 +263,9 @@ public sealed class ContainerdTests(ContainerdLab lab) : IClassFixture<Container
     private static string Picture(EndToEndNode node) => string.Join('\n',
     [
         .. node.Flows(), .. node.BridgePorts(), node.Namespace.Ip("-brief", "address", "show"), node.Namespace.Ip("route", "show", "table", "all"),
-        // Elements that expire come from the packets of the last seconds, such as the agent's probes.
-        .. node.Namespace.Run("nft", "list", "ruleset").Split('\n').Where(line => !line.Contains(" expires ", StringComparison.Ordinal)),
+        // Elements that expire come from the packets of the last seconds, such as the agent's probes. Newer nft also prints their count.
+        .. node.Namespace.Run("nft", "list", "ruleset").Split('\n').Where(line => !line.Contains(" expires ", StringComparison.Ordinal))
+            .Select(line => line.Split("\t# count ")[0]),
         node.Namespace.Run("ip", "neighbour", "show", "dev", EndToEndNode.Gateway, "nud", "permanent"),
     ]);
 }

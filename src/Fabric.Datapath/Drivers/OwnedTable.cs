@@ -50,10 +50,10 @@ public sealed partial class OwnedTable(string name) : IDisposable
         }
     }
 
-    /// <summary>The table without its dynamic set elements and counter values.</summary>
+    /// <summary>The table without what packets change: counter values, the elements of dynamic sets, and their count, which newer nft prints.</summary>
     private string ReadStaticContent() => DynamicContent().Replace(Read(), "${set}");
 
-    [GeneratedRegex(@"(?<set>flags dynamic[^{}]*?)\s+elements = \{[^}]*\}|packets \d+ bytes \d+")]
+    [GeneratedRegex(@"(?<set>flags dynamic[^{}]*?)\s+elements = \{[^}]*\}|\t# count \d+|packets \d+ bytes \d+")]
     private static partial Regex DynamicContent();
 
     public void Dispose() => _nftables.Dispose();

@@ -19,7 +19,7 @@ internal static class Releases
     public static IEnumerable<Part> UserspaceShards => Others.Select(release => Shard($"debian-{release}", release,
         OnHost("tests/Fabric.Ovs.Tests"),
         OnHost("tests/Fabric.Linux.Tests"),
-        OnHost(NodeTests, ClassSelection.Of("*Traffic", "*Pipeline/*")),
+        OnHost(NodeTests, ClassSelection.Of("*Traffic", "*Pipeline/*", "Drivers/OwnedTable")),
         OnHost(EndToEnd, ClassSelection.Of("Containerd", "Tunnel", "Bgp/*", "Trace")),
         // Outcomes depend on the format of the conntrack listing.
         OnHost(EndToEnd, ClassSelection.Of("Diagnosis/*")).Where("Shard=native"),
