@@ -221,6 +221,11 @@ public sealed class BlockPoolTests
         var world = new PoolWorld(run);
         world.PutPool("web", "{cidr: 10.60.1.0/31}");
         world.AwaitStatus(Pools, "web", "Invalid");
+        foreach (var (name, cidr) in new[] { ("v4", "10.244.0.0/24"), ("v6", "2001:db8::/64") })
+        {
+            world.PutPool(name, $"{{cidr: '{cidr}'}}");
+            world.AwaitStatus(Pools, name, "Overlaps");
+        }
         world.Pass(10);
         Assert.False(IsFinal());
 

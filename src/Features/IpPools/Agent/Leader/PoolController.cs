@@ -89,6 +89,14 @@ internal sealed class PoolController(LeaderTerm term, PoolWatch poolWatch, IKube
                     return term.ReportAndRequeue(result);
                 refusal = result is AskResult.Rejected rejected ? ReadyCondition.FromPoolRejection(rejected.Reason) : null;
             }
+            else if (refusal?.Reason == ReadyCondition.UpgradePending)
+            {
+                // Finalizing can't be undone, so only a pool that would be accepted may ask for it.
+                if (await ReadUsedRangesAsync(cancellationToken) is not { } used)
+                    return term.ReportAndRequeue(RangesUnknown(observed));
+                if (PoolRules.Set(State, observed.Pool!, used) is Decision.Rejected rejected)
+                    refusal = ReadyCondition.FromPoolRejection(rejected.Reason);
+            }
             refusals.Add((observed, refusal));
         }
         var usage = PoolUsage.CreateLookup(State);
@@ -114,14 +122,23 @@ internal sealed class PoolController(LeaderTerm term, PoolWatch poolWatch, IKube
 
     private async Task<AskResult> SetAsync(ObservedPool observed, CancellationToken cancellationToken)
     {
-        if (await UsedRanges.ReadAsync(term, this, cancellationToken) is not { } used)
-            return new AskResult.Unavailable($"PodIPPool {observed.Name} can't be compared with the cluster's other ranges yet");
-        // Nodes would no longer reach the hosts in such a subnet.
-        used.AddRange(term.Interfaces.Subnets.Select(subnet => UsedRange.Of(subnet, "a subnet of the nodes")));
+        if (await ReadUsedRangesAsync(cancellationToken) is not { } used)
+            return RangesUnknown(observed);
         var meta = observed.Object.Metadata;
         return await _allocator.AskAsync(new IpAllocator.Command.SetPool(observed.Pool!, used), cancellationToken,
             new ObjectRef(PodIPPoolObject.Resource.Kind, "", observed.Name, meta.Uid!, meta.ResourceVersion!));
     }
+
+    private async Task<List<UsedRange>?> ReadUsedRangesAsync(CancellationToken cancellationToken)
+    {
+        var used = await UsedRanges.ReadAsync(term, this, cancellationToken);
+        // Nodes would no longer reach the hosts in such a subnet.
+        used?.AddRange(term.Interfaces.Subnets.Select(subnet => UsedRange.Of(subnet, "a subnet of the nodes")));
+        return used;
+    }
+
+    private static AskResult.Unavailable RangesUnknown(ObservedPool observed) =>
+        new($"PodIPPool {observed.Name} can't be compared with the cluster's other ranges yet");
 
     private void Publish(ObservedPool observed, ReadyCondition? refusal, Func<IpPool, ImmutableArray<PoolUsage>> usageOf)
     {
