@@ -56,6 +56,28 @@ public sealed class ConvertTests
         Assert.Contains(reason, Assert.Single(conversion.Errors), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("a", "eth1", "b", "eth1", true)]
+    [InlineData("a", "eth1", "a", "eth2", true)]
+    [InlineData("a", "eth1", "", "", true)]
+    [InlineData("a", "eth1", "", "eth1, eth2", true)]
+    [InlineData("a", "eth1", "b", "eth2", false)]
+    [InlineData("a", "eth1", "b", "", false)]
+    [InlineData("a", "", "", "eth1", false)]
+    public void Advertisements_are_merged_only_if_no_node_gains_an_interface(string rack, string names, string otherRack, string otherNames, bool isMerged)
+    {
+        var conversion = Convert(Pool("a", "addresses: [192.0.2.1/32]"), Advertisement(rack, names), Advertisement(otherRack, otherNames));
+
+        Assert.Equal(isMerged ? 1 : 0, conversion.Run().Count);
+        Assert.Equal(!isMerged, conversion.Errors.Exists(error => error.Contains("different interfaces", StringComparison.Ordinal)));
+
+        static string Advertisement(string rack, string interfaces)
+        {
+            var selector = rack.Length == 0 ? "" : $"{{matchLabels: {{rack: {rack}}}}}";
+            return $"{{kind: L2Advertisement, spec: {{nodeSelectors: [{selector}], interfaces: [{interfaces}]}}}}";
+        }
+    }
+
     [Fact]
     public async Task The_output_is_YAML_in_which_text_stays_text()
     {

@@ -62,6 +62,11 @@ public sealed class MetalLbConversion(IReadOnlyCollection<JsonElement> input)
             Warnings.Add($"pool {name} has no L2Advertisement here, but Fabric announces every pool");
         if (layer2.Exists(a => a.ServiceSelectors is [_, ..]))
             throw new FormatException("its L2Advertisement selects Services, and Fabric announces all Services of a pool");
+        if (!AllowAllCombinations(layer2))
+        {
+            throw new FormatException("its L2Advertisements give different nodes different interfaces, and Fabric has one list for a pool. "
+                + "List the same interfaces in each, or none");
+        }
         ImmutableArray<string> interfaces = layer2.TrueForAll(a => a.Interfaces is [_, ..]) ? [.. layer2.SelectMany(a => a.Interfaces!.Value).Distinct()] : [];
         if (interfaces.Length > 1)
             Warnings.Add($"pool {name}: Fabric announces on the first of {string.Join(", ", interfaces)} that is up, not on all");
@@ -71,6 +76,22 @@ public sealed class MetalLbConversion(IReadOnlyCollection<JsonElement> input)
             NodeSelector: layer2.TrueForAll(a => a.NodeSelectors is [_, ..])
                 ? MergeSelectors([.. layer2.SelectMany(a => a.NodeSelectors!.Value)], "nodeSelectors") : null,
             Interfaces: interfaces.IsEmpty ? null : interfaces, AutoAssign: spec.AutoAssign == false ? false : null);
+    }
+
+    /// <summary>Whether every selected node may use every listed interface, as it may after the advertisements are merged.</summary>
+    private static bool AllowAllCombinations(List<MetalLbSpec> advertisements)
+    {
+        const string Any = "";
+        var interfacesByNodes = (
+            from advertisement in advertisements
+            from nodes in (advertisement.NodeSelectors ?? []).Select(KeyOf).DefaultIfEmpty(Any)
+            from name in (advertisement.Interfaces ?? []).DefaultIfEmpty(Any)
+            select (nodes, name)).ToLookup(pair => pair.nodes, pair => pair.name);
+        var merged = interfacesByNodes.SelectMany(names => names).ToHashSet();
+        return interfacesByNodes.Select(names => names.Concat(interfacesByNodes[Any])).All(allowed => allowed.Contains(Any) || merged.IsSubsetOf(allowed));
+
+        static string KeyOf(ObjectSelector? selector) =>
+            selector is null or { IsEmpty: true } ? Any : JsonSerializer.Serialize(selector, MetalLbJson.Default.ObjectSelector);
     }
 
     public List<MetalLbSpec> Advertisements(string kind, MetalLbObject pool) =>
