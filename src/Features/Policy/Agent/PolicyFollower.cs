@@ -140,7 +140,7 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
 
     /// <summary>
     /// Completes once the journal has the pod's policies, so that they apply from its first packet. Completes immediately for a known pod that no policy
-    /// selects. If the pod's policies can't be determined within about two seconds, it is isolated until they are known.
+    /// selects. If the pod's policies can't be determined within about two seconds, it is closed until they are known.
     /// </summary>
     /// <returns>Why the pod can't be attached now, or null.</returns>
     public async ValueTask<string?> PrepareAsync(PodRef pod, CancellationToken cancellationToken)
@@ -270,9 +270,9 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
         if (_admission.IsForbidden)
             yield return "policies are not enforced, because this agent may not read them: apply the ClusterRole of this release's manifests";
         else if (!_journal.State.HasSynced)
-            yield return "the cluster's policies have not been read yet, so new pods are isolated: only their own node reaches them";
+            yield return "the cluster's policies have not been read yet, so new pods are closed: only their own node reaches them";
         else if (_journal.State.Pods.Values.Where(p => p.AwaitsPolicies).Select(p => p.Key).ToList() is { Count: > 0 } closed)
-            yield return $"{closed.Count} pods are isolated until it is known which policies select them: {string.Join(", ", closed.Take(10))}";
+            yield return $"{closed.Count} pods are closed to traffic until their policies are known: {string.Join(", ", closed.Take(10))}";
         if (_objects.Fault is { } apiFault)
             yield return $"policies can't be updated, so the last known ones stay in effect: {apiFault}";
         if (_fault is not null)
