@@ -182,8 +182,10 @@ public sealed partial class PodLinkTests
         Assert.True(new PodLink(host).DeleteHostEnd("fabt1", "c1/eth0", 4711));
     }
 
-    [SkippableFact]
-    public void A_route_whose_gateway_is_corrected_keeps_the_path_mtu()
+    [SkippableTheory]
+    [InlineData("-4", "10.1.0.1", "10.1.0.9")]
+    [InlineData("-6", "fd00:1::1", "fd00:1::9")]
+    public void A_route_whose_gateway_is_corrected_keeps_the_path_mtu(string family, string gateway, string wrongGateway)
     {
         ScratchNamespace.Require();
         using var node = new ScratchNamespace();
@@ -191,11 +193,11 @@ public sealed partial class PodLinkTests
         using var host = RouteNetlink.OpenIn(node.Handle);
         var (link, spec) = (new PodLink(host), Spec(pod) with { PathMtuBytes = 1300 });
         link.Attach(spec);
-        Tool.Run("ip", "-n", pod.Name, "route", "replace", "default", "via", "10.1.0.9");
+        Tool.Run("ip", family, "-n", pod.Name, "route", "replace", "default", "via", wrongGateway);
 
         link.Attach(spec);
 
-        Assert.Matches(@"via 10\.1\.0\.1 .*mtu (lock )?1300", Tool.Run("ip", "-n", pod.Name, "route", "show", "default"));
+        Assert.Matches($"^default via {gateway} .*mtu (lock )?1300.*$", Tool.Run("ip", family, "-n", pod.Name, "route", "show", "default"));
     }
 
     [SkippableFact]
