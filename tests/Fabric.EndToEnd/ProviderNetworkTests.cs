@@ -29,7 +29,8 @@ public sealed class ProviderNetworkTests(ProviderNetworkLab lab) : IClassFixture
               providerNetType: VLAN
               vlan: {vlanId: "100", providerInterfaceName: {{Nic}}, logicalInterfaceName: {{Nic}}.100, vlanNodeSelector: all}
             """);
-        await WaitUntilJoinedAsync();
+        // The pods come at once, while the nodes may still be attaching the NIC.
+        await LabWait.UntilAsync(async () => !(await NodeAdmin.NetworksAsync(lab.First)).Networks.IsEmpty, "the network exists", Long);
         using var here = await AddAsync(lab.First, "tagged-1", "tagged");
         using var there = await AddAsync(lab.Second, "tagged-2", "tagged");
         foreach (var pod in (Pod[])[here, there])

@@ -38,8 +38,7 @@ public sealed class NetworkReconciler(
     private NetworksFollower? _follower;
     private string? _failure;
 
-    /// <summary>Finds the uplink that connects a network to hosts outside the cluster; null if there is none.</summary>
-    public Func<Vni, NetworkUplink?>? UplinkOf { get; set; }
+    public INetworkUplinks? Uplinks { get; set; }
 
     /// <summary>Called when the cluster store is reached for the first time. From then on networks can be joined and left.</summary>
     /// <param name="networks">Follows the cluster's networks.</param>
@@ -60,10 +59,26 @@ public sealed class NetworkReconciler(
     {
         _handleCounts[network] = _handleCounts.GetValueOrDefault(network) + 1;
         var handle = new NetworkHandle(() => _handleCounts[network]--);
-        var failure = await _locks.RunAsync(network, async () =>
+        try
+        {
+            if (await _locks.RunAsync(network, PrepareAsync) is not { } failure)
+                return (handle, null);
+            handle.Dispose();
+            return (null, failure);
+        }
+        catch
+        {
+            handle.Dispose();
+            throw;
+        }
+
+        async Task<AskResult?> PrepareAsync()
         {
             if (!IsUsable(network) && await AllocateAsync(network, extraIsV6: null, correlation, pod, cancellationToken) is { } refused)
                 return refused;
+            // A pod gets the uplink's MTU only when it is attached.
+            if (Uplinks is { } uplinks && !await uplinks.WaitForUplinkAsync(network, cancellationToken))
+                return new AskResult.Unavailable($"this node's interface is not connected to network {network} yet");
             handle.Joined = projection.State.Networks[network];
             foreach (var address in addresses.Where(a => !handle.Joined.Blocks.Any(b => b.Contains(a))))
             {
@@ -80,11 +95,7 @@ public sealed class NetworkReconciler(
                     return full;
             }
             return null;
-        });
-        if (failure is null)
-            return (handle, null);
-        handle.Dispose();
-        return (null, failure);
+        }
     }
 
     public async Task RunAsync(CancellationToken cancellationToken)
@@ -194,7 +205,7 @@ public sealed class NetworkReconciler(
             return result;
         _noReleaseInFlight.Add(network);
         var join = new NodeNetworks.Command.Join(network, granted.Vni, granted.Subnets, granted.Blocks,
-            IsConfirmed: projection.State.UnconfirmedNetworks.Contains(network), Uplink: UplinkOf?.Invoke(granted.Vni), IsRouted: granted.IsRouted);
+            IsConfirmed: projection.State.UnconfirmedNetworks.Contains(network), Uplink: Uplinks?.UplinkOf(granted.Vni), IsRouted: granted.IsRouted);
         var context = new AskContext(correlation, AskTimeout, _follower?.CauseOf(network.Value), pod);
         if (await host.AskAsync(NodeNetworks.Id(node.Options.NodeName), join, context) is not AskResult.Replied and var refused)
             return refused;

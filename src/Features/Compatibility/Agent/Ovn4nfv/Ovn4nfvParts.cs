@@ -18,7 +18,7 @@ internal static class Ovn4nfvParts
         {
             var (ovs, options) = (s.GetRequiredService<OvsSwitch>(), s.GetRequiredService<NodeOptions>());
             var networks = s.Create<ProviderNetworks>(options.NodeName, new UplinkPorts(() => ovs.IsConnected ? ovs.Database : null, options.Bridge.Value));
-            s.GetRequiredService<NetworkReconciler>().UplinkOf = networks.UplinkOf;
+            s.GetRequiredService<NetworkReconciler>().Uplinks = networks;
             return networks;
         })
         .AddSingleton<Func<INetworkObjects>>(s => () =>

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
 using Fabric.Agent.Base;
+using Fabric.Agent.Cluster;
 using Fabric.Agent.Kubernetes;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;
@@ -18,12 +19,14 @@ namespace Fabric.Compatibility.Agent;
 /// Lives on the event loop. Attached interfaces are journalled, so a node that starts without the API server forwards as before. An interface is released
 /// only after the flows that refer to its port number are gone, because another interface may reuse the number.
 /// </remarks>
-public sealed class ProviderNetworks : IAgentPart
+public sealed class ProviderNetworks : IAgentPart, INetworkUplinks
 {
     /// <summary>How soon a deleted port is restored.</summary>
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(5);
 
-    private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(10), UplinkTimeout = TimeSpan.FromSeconds(5);
+
+    private static readonly TimeSpan FirstListTimeout = TimeSpan.FromSeconds(15);
 
     private static readonly Ovn4nfvKind s_kind = Ovn4nfvKind.All.Single(k => k.Resource.Kind == "ProviderNetwork");
 
@@ -34,10 +37,12 @@ public sealed class ProviderNetworks : IAgentPart
     private readonly Reconciler _reconciler;
     private readonly UplinkPorts _ports;
     private readonly TimeProvider _time;
+    private readonly long _createdAt;
     private readonly ILogger _log;
     private readonly Informer<Ovn4nfvObject, Ovn4nfvObject> _objects;
     private readonly Ovn4nfvWarnings _warnings;
     private readonly AsyncSignal _wake = new();
+    private readonly ChangeSignal _passEnded = new();
     private readonly Dictionary<InterfaceName, long> _unusedSince = [];
 
     /// <summary>The VLAN interfaces that the agent created, including those from before a restart.</summary>
@@ -45,18 +50,30 @@ public sealed class ProviderNetworks : IAgentPart
     private ImmutableSortedDictionary<Vni, NetworkUplink> _uplinks = ImmutableSortedDictionary<Vni, NetworkUplink>.Empty;
     private string? _lastError;
 
+    /// <summary>The networks whose objects the last complete pass has seen, whether or not it could attach their interfaces.</summary>
+    private HashSet<Vni> _reconciled = [];
+
     public ProviderNetworks(IKubernetesApi api, OwnNode ownNode, NodeName node, NodeProjection projection, IEntityHost host, Reconciler reconciler,
         UplinkPorts ports, TimeProvider time, ILogger<ProviderNetworks> log)
     {
         (_ownNode, _node, _projection, _host, _reconciler, _ports, _time, _log) = (ownNode, node, projection, host, reconciler, ports, time, log);
+        _createdAt = time.GetTimestamp();
         // No logger: the leader reports watch failures for all nodes, and a cluster that never had ovn4nfv lacks the CRD.
         _objects =
             new Informer<Ovn4nfvObject, Ovn4nfvObject>(api, s_kind.Resource, ObjectQuery.All, o => o, time, NullLogger.Instance) { ListsFromCache = true };
         _warnings = new Ovn4nfvWarnings(api, s_kind, node, time);
     }
 
-    /// <summary>The network's uplink on this node; null if it has none.</summary>
     public NetworkUplink? UplinkOf(Vni network) => _uplinks.GetValueOrDefault(network);
+
+    public async Task<bool> WaitForUplinkAsync(NetworkName network, CancellationToken cancellationToken)
+    {
+        await _passEnded.UntilAsync(() => !IsStarting() && !IsUplinkPending(network), UplinkTimeout, _time, cancellationToken);
+        return !IsUplinkPending(network);
+
+        // Only for the first seconds, so that an API server that hangs does not delay every pod.
+        bool IsStarting() => _objects is { HasSynced: false, Fault: null } && _time.GetElapsedTime(_createdAt) < FirstListTimeout;
+    }
 
     /// <summary>Watches the objects until cancelled.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
@@ -90,9 +107,24 @@ public sealed class ProviderNetworks : IAgentPart
                 // Keep the current state while the API server is unavailable.
                 if (_objects.HasSynced && _ownNode.Current is { } ownNode)
                     await TryReconcileAsync(ownNode, stopping);
+                _passEnded.Raise();
             }
         }
     }
+
+    private bool IsUplinkPending(NetworkName network)
+    {
+        if (_projection.State.Networks.GetValueOrDefault(network) is not { Uplink: null } joined)
+            return false;
+        if (_reconciled.Contains(joined.Vni))
+            return _uplinks.ContainsKey(joined.Vni);
+        return _objects.Objects.Values.Any(stored => Defines(stored, joined) && TryReadInterface(stored) is not null);
+    }
+
+    /// <summary>A network can be joined before the leader has written its VNI to the object. Until then, only the name identifies it.</summary>
+    private static bool Defines(Ovn4nfvObject stored, NetworkEvent.NetworkJoined network) => Ovn4nfvKind.VniOf(stored) is { } vni
+        ? vni == network.Vni
+        : stored.Status?.State is null or "Created" && stored.Metadata.Name == network.Network.Value;
 
     private async Task TryReconcileAsync(NodeObject ownNode, CancellationToken cancellationToken)
     {
@@ -114,7 +146,8 @@ public sealed class ProviderNetworks : IAgentPart
     private async Task AttachUplinksAsync(NodeObject ownNode, CancellationToken cancellationToken)
     {
         var uplinks = ImmutableSortedDictionary.CreateBuilder<Vni, NetworkUplink>();
-        foreach (var stored in _objects.Objects.Values.OrderBy(o => Ovn4nfvKind.VniOf(o)))
+        var objects = _objects.Objects.Values.OrderBy(Ovn4nfvKind.VniOf).ToList();
+        foreach (var stored in objects)
         {
             if (Ovn4nfvKind.VniOf(stored) is not { } vni || TryReadInterface(stored) is not { } desired || !desired.MatchesNode(ownNode.Metadata.Labels))
                 continue;
@@ -141,6 +174,7 @@ public sealed class ProviderNetworks : IAgentPart
             }
         }
         _uplinks = uplinks.ToImmutable();
+        _reconciled = [.. objects.Select(Ovn4nfvKind.VniOf).OfType<Vni>()];
     }
 
     /// <summary>Creates a VLAN interface, as ovn4nfv always does. The parent interface keeps the node's own address.</summary>
