@@ -9,6 +9,6 @@ public interface INetworkUplinks
     NetworkUplink? UplinkOf(Vni network);
 
     /// <summary>Waits briefly until the uplink of a joined network is in the journal, or it is known that this node has none.</summary>
-    /// <returns>False if an uplink is still expected.</returns>
-    Task<bool> WaitForUplinkAsync(NetworkName network, CancellationToken cancellationToken);
+    /// <returns>Why an expected uplink is still missing, and what to do; otherwise null.</returns>
+    Task<string?> WaitForUplinkAsync(NetworkName network, CancellationToken cancellationToken);
 }

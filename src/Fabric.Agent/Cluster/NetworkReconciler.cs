@@ -61,7 +61,9 @@ public sealed class NetworkReconciler(
         var handle = new NetworkHandle(() => _handleCounts[network]--);
         try
         {
-            if (await _locks.RunAsync(network, PrepareAsync) is not { } failure)
+            // The wait is outside the lock, so that the timeouts of several pods do not add up.
+            var failure = await _locks.RunAsync(network, PrepareAsync) ?? await WaitForUplinkAsync(handle, cancellationToken);
+            if (failure is null)
                 return (handle, null);
             handle.Dispose();
             return (null, failure);
@@ -76,9 +78,6 @@ public sealed class NetworkReconciler(
         {
             if (!IsUsable(network) && await AllocateAsync(network, extraIsV6: null, correlation, pod, cancellationToken) is { } refused)
                 return refused;
-            // A pod gets the uplink's MTU only when it is attached.
-            if (Uplinks is { } uplinks && !await uplinks.WaitForUplinkAsync(network, cancellationToken))
-                return new AskResult.Unavailable($"this node's interface is not connected to network {network} yet");
             handle.Joined = projection.State.Networks[network];
             foreach (var address in addresses.Where(a => !handle.Joined.Blocks.Any(b => b.Contains(a))))
             {
@@ -126,6 +125,18 @@ public sealed class NetworkReconciler(
         await blocks.WhenAppliedAsync();
         CloseTunnels();
         return true;
+    }
+
+    /// <summary>A pod gets the uplink's MTU only during its ADD, so the uplink must be there first.</summary>
+    private async Task<AskResult?> WaitForUplinkAsync(NetworkHandle handle, CancellationToken cancellationToken)
+    {
+        if (Uplinks is null)
+            return null;
+        var network = handle.Joined.Network;
+        if (await Uplinks.WaitForUplinkAsync(network, cancellationToken) is { } reason)
+            return new AskResult.Unavailable($"this node's interface is not connected to network {network} yet: {reason}");
+        handle.Joined = handle.Joined with { Uplink = projection.State.Networks.GetValueOrDefault(network)?.Uplink };
+        return null;
     }
 
     private async Task ReconcileAsync(CancellationToken cancellationToken)

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json;
+using Fabric.Agent.Cluster;
 using Fabric.Agent.CniSpec;
 using Fabric.Kubernetes;
 using Fabric.Messages;
@@ -71,6 +72,25 @@ internal sealed class NetworkScenario
             return;
         _run.Check(_run.Loop.RunUntil(() => _kubernetes.WhyNotServed() is null, HealsWithin), $"Services get addresses, but {_kubernetes.WhyNotServed()}");
         TakeAway(_kubernetes);
+    }
+
+    /// <summary>Three pods of one node arrive while its uplink is missing, and again when it is no longer expected.</summary>
+    public void PlayMissingUplink()
+    {
+        var (machine, network) = (_cluster.Machines[0], Networks[0]);
+        Create(network);
+        Attendant[] pods = [.. Enumerable.Range(0, 4).Select(i => new Attendant(machine, network, AttachmentId.Parse($"pod{i}/eth0"), null))];
+        Finish([_run.Loop.Run(() => InsistAsync(pods[0], stays: true))], "the node joins the network");
+        machine.Agent.Core!.Networks.Uplinks = new MissingUplink(_run.Loop.Time);
+
+        var began = _run.Loop.Now;
+        Finish([.. pods[1..].Select(pod => _run.Loop.Run(async () => _run.Check(!await CallAsync(pod, CniCommand.Add), "ADD fails")))], "ADD is answered");
+        _run.Check(_run.Loop.Now - began < 2 * MissingUplink.Timeout, "the pods wait at the same time");
+
+        machine.Agent.Core.Networks.Uplinks = null;
+        Finish([.. pods.Select(pod => _run.Loop.Run(() => InsistAsync(pod, stays: true)))], "a retried ADD succeeds");
+        Finish([.. pods.Select(pod => _run.Loop.Run(() => InsistAsync(pod, stays: false)))], "DEL succeeds");
+        _run.Check(_run.Loop.RunUntil(() => _cluster.Networks.HoldersOf(network).IsEmpty, HealsWithin), "the node leaves the network");
     }
 
     private void Create(NetworkName network)
@@ -196,6 +216,19 @@ internal sealed class NetworkScenario
 
     private void Finish(Task[] tasks, string promise) =>
         _run.Check(_run.Loop.RunUntil(() => Array.TrueForAll(tasks, t => t.IsCompleted), HealsWithin), promise);
+
+    private sealed class MissingUplink(TimeProvider time) : INetworkUplinks
+    {
+        public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
+
+        public NetworkUplink? UplinkOf(Vni network) => null;
+
+        public async Task<string?> WaitForUplinkAsync(NetworkName network, CancellationToken cancellationToken)
+        {
+            await Task.Delay(Timeout, time, cancellationToken);
+            return "it is missing";
+        }
+    }
 
     /// <summary>A pod on a network, and the address that it asks for by name, if it does.</summary>
     private sealed class Attendant(SimulatedMachine machine, NetworkName network, AttachmentId attachment, IpAddress? address)

@@ -13,4 +13,9 @@ public sealed class NetworkSimulationTests
     public void Networks_of_objects_stay_apart_and_go_with_their_objects_whatever_happens() =>
         Seeds.RunParallel($"{nameof(NetworkSimulationTests)}.{nameof(Networks_of_objects_stay_apart_and_go_with_their_objects_whatever_happens)}", 30,
             run => new NetworkScenario(run, hasObjects: true).Play());
+
+    [Fact]
+    public void Pods_wait_for_a_missing_uplink_concurrently() =>
+        Seeds.RunParallel($"{nameof(NetworkSimulationTests)}.{nameof(Pods_wait_for_a_missing_uplink_concurrently)}", 3,
+            run => new NetworkScenario(run).PlayMissingUplink());
 }

@@ -225,5 +225,7 @@ internal sealed class RunningCore(IServiceProvider services)
 
     public JournalMaintenance Journal { get; } = services.GetRequiredService<JournalMaintenance>();
 
+    public NetworkReconciler Networks => services.GetRequiredService<NetworkReconciler>();
+
     public CniService Cni { get; } = services.GetRequiredService<CniService>();
 }

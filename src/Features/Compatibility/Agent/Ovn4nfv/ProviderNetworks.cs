@@ -66,10 +66,10 @@ public sealed class ProviderNetworks : IAgentPart, INetworkUplinks
 
     public NetworkUplink? UplinkOf(Vni network) => _uplinks.GetValueOrDefault(network);
 
-    public async Task<bool> WaitForUplinkAsync(NetworkName network, CancellationToken cancellationToken)
+    public async Task<string?> WaitForUplinkAsync(NetworkName network, CancellationToken cancellationToken)
     {
-        await _passEnded.UntilAsync(() => !IsStarting() && !IsUplinkPending(network), UplinkTimeout, _time, cancellationToken);
-        return !IsUplinkPending(network);
+        await _passEnded.UntilAsync(() => !IsStarting() && WhyPending(network) is null, UplinkTimeout, _time, cancellationToken);
+        return WhyPending(network);
 
         // Only for the first seconds, so that an API server that hangs does not delay every pod.
         bool IsStarting() => _objects is { HasSynced: false, Fault: null } && _time.GetElapsedTime(_createdAt) < FirstListTimeout;
@@ -112,13 +112,18 @@ public sealed class ProviderNetworks : IAgentPart, INetworkUplinks
         }
     }
 
-    private bool IsUplinkPending(NetworkName network)
+    /// <returns>Null unless the network is about to get an uplink.</returns>
+    private string? WhyPending(NetworkName network)
     {
         if (_projection.State.Networks.GetValueOrDefault(network) is not { Uplink: null } joined)
-            return false;
+            return null;
         if (_reconciled.Contains(joined.Vni))
-            return _uplinks.ContainsKey(joined.Vni);
-        return _objects.Objects.Values.Any(stored => Defines(stored, joined) && TryReadInterface(stored) is not null);
+            return _uplinks.ContainsKey(joined.Vni) ? "its port is not in the journal. If this continues, run fabric status on this node" : null;
+        if (_objects.Objects.Values.FirstOrDefault(o => Defines(o, joined) && TryReadInterface(o) is not null) is not { } stored)
+            return null;
+        return Ovn4nfvKind.VniOf(stored) is null
+            ? $"ProviderNetwork {ObjectKey.Of(stored)} has no VNI. If this continues, check the API server and that fabric members shows a leader"
+            : $"ProviderNetwork {ObjectKey.Of(stored)} is not applied on this node. If this continues, check Open vSwitch and the agent's log";
     }
 
     /// <summary>A network can be joined before the leader has written its VNI to the object. Until then, only the name identifies it.</summary>
