@@ -85,7 +85,9 @@ groups:
           summary: "Flow records of {{ $labels.instance }} have not reached {{ $labels.destination }}."
           runbook_url: docs/guides/flow-records.md#export
       - alert: FabricPodAddressesLow
-        expr: sum without (state) (fabric_pool_addresses{state="used",pool!~"ippool/.*"}) / sum without (state) (fabric_pool_addresses) > 0.9
+        expr: |-
+          sum without (state) (fabric_pool_addresses{state="used",pool!~"ippool/.*"}) / sum without (state) (fabric_pool_addresses) > 0.9
+          unless fabric_pool_can_grow == 1
         for: 15m
         labels: {severity: warning}
         annotations:

@@ -20,6 +20,7 @@ public sealed class StateMetrics : IMetricSource
         metrics.Set("fabric_pool_addresses", "Addresses of each pool by state: used, free, or resting (quarantined).", ["pool", "state"],
             PortResults.Ips(status.CurrentState, ImmutableDictionary<AttachmentId, PortTimes>.Empty).Pools.SelectMany(p =>
                 new (string[], double)[] { ([p.Pool.Key, "used"], p.Used), ([p.Pool.Key, "free"], p.Free), ([p.Pool.Key, "resting"], p.Quarantined) }));
+        metrics.Set("fabric_pool_can_grow", "1 if the pool of a virtual network can get another block, 0 if not.", "pool", GrowthOfPools(status));
         metrics.Set("fabric_flows_programmed", "Flows that Open vSwitch has confirmed.", status.ProgrammedFlows.Length);
         metrics.Set("fabric_reconcile_lag_events", "Journal events that are not applied to ports and flows yet.",
             Math.Max(0, state.Ordering - status.ReconciledOrdering));
@@ -39,6 +40,16 @@ public sealed class StateMetrics : IMetricSource
         if (status.Remoting is { } remoting)
             Collect(metrics, remoting);
         return Task.CompletedTask;
+    }
+
+    private static IEnumerable<(string, double)> GrowthOfPools(AgentStatus status)
+    {
+        var canAllocate = status.Cluster is { Reachable: true, Upgrade.Format: >= PoolBlock.MinFormatLevel };
+        return
+            from network in status.Cluster?.Networks ?? []
+            where status.State.Networks.ContainsKey(network.Name)
+            from isV6 in network.Subnets.Select(subnet => subnet.Cidr.IsV6).Distinct()
+            select (AddressPool.Id(network.Name.Value, isV6).Key, canAllocate && network.HasFreeBlock(status.Identity.Uid, isV6) ? 1.0 : 0.0);
     }
 
     private static void Collect(NodeMetrics metrics, ClusterStatus cluster)

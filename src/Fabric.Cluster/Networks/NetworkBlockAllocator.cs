@@ -52,7 +52,7 @@ internal static class NetworkBlockAllocator
             : Done([new VirtualNetworkEvent.AddressClaimed(network.Name, address, claim.Node.Node, claim.Node.Uid, claim.Attachment)]);
     }
 
-    private static AddressSpace SpaceOf(Network network) => new(
+    public static AddressSpace SpaceOf(Network network) => new(
         network.Subnets, network.Allocations.Values.SelectMany(allocated => allocated.Blocks, (allocated, block) => (block, allocated.Node)),
         network.Quarantined, network.Claims.Keys);
 }

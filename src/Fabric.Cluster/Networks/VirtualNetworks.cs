@@ -141,6 +141,9 @@ public sealed class VirtualNetworks : IReplicatedEntity<VirtualNetworks.State>
             .. Claims.Where(c => c.Value.Uid == uid).Select(c => HostCidr(c.Key)),
         ];
 
+        /// <summary>Whether the node could get another block of an IP family.</summary>
+        public bool HasFreeBlock(string uid, bool isV6) => NetworkBlockAllocator.SpaceOf(this).FreeBlocks(uid, isV6).Any();
+
         /// <summary>Describes the network's immutable settings.</summary>
         public string Describe() => $"VNI {Vni} and {string.Join("; ", Subnets)}{(IsRouted ? ", routed" : "")}";
 

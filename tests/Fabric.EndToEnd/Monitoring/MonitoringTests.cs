@@ -54,6 +54,7 @@ public sealed class MonitoringTests(MonitoringLab lab) : IClassFixture<Monitorin
         MustBeQuiet();
 
         await ExhaustResourcesAsync();
+        await FillVirtualNetworkAsync();
         await FillIpPoolAsync();
         await BreakNodesAsync();
         await BreakRoutingAsync();
@@ -99,6 +100,24 @@ public sealed class MonitoringTests(MonitoringLab lab) : IClassFixture<Monitorin
         {
             pods.ForEach(pod => pod.Dispose());
         }
+        MustBeQuiet();
+    }
+
+    /// <summary>A node's full block is a fault only when the network has no other.</summary>
+    private async Task FillVirtualNetworkAsync()
+    {
+        const string Alerts = """ALERTS{alertname="FabricPodAddressesLow",pool=~"small-.*"}""";
+        await NodeAdmin.MustOperateAsync(lab.First, $"{AdminPaths.CreateNetwork}?network=small&subnet=10.9.0.0/29,fd09::/125&blockPrefixLength=30,126");
+        using var first = await lab.First.AddPodAsync("small");
+        using var second = await lab.First.AddPodAsync("small");
+        LabWait.Until(() => Prometheus.Query("""fabric_pool_addresses{state="free",pool=~"small-.*"} offset 3s == 0""").Count == 2,
+            "the rules have been evaluated with both blocks full", Long);
+        Assert.Empty(Prometheus.Query(Alerts));
+
+        using var inLastBlock = await lab.Second.AddPodAsync("small");
+        LabWait.Until(() => Prometheus.Query(Alerts).Count == 2, "the alert fires for both IP families", Long);
+        foreach (var pod in (Pod[])[first, second, inLastBlock])
+            (await pod.DelAsync()).MustSucceed();
         MustBeQuiet();
     }
 
