@@ -78,6 +78,20 @@ public sealed class ConvertTests
         }
     }
 
+    [Theory]
+    [InlineData("{matchLabels: {rack: a, role: edge}}")]
+    [InlineData("{matchLabels: {role: edge, rack: a}, matchExpressions: []}")]
+    [InlineData("{matchLabels: {role: edge}, matchExpressions: [{key: rack, operator: In, values: [a]}]}")]
+    public void Two_spellings_of_a_selector_select_the_same_nodes(string selector)
+    {
+        var conversion = Convert(Pool("a", "addresses: [192.0.2.1/32]"),
+            "{kind: L2Advertisement, spec: {nodeSelectors: [{matchLabels: {rack: a, role: edge}}], interfaces: [eth1]}}",
+            $"{{kind: L2Advertisement, spec: {{nodeSelectors: [{selector}], interfaces: [eth2]}}}}");
+
+        Assert.Single(conversion.Run());
+        Assert.Empty(conversion.Errors);
+    }
+
     [Fact]
     public async Task The_output_is_YAML_in_which_text_stays_text()
     {

@@ -3,6 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Fabric.CommandLine;
 using Fabric.Kubernetes;
+using Fabric.Kubernetes.Pods;
 using Fabric.Messages;
 
 namespace Fabric.VirtualIps;
@@ -84,14 +85,21 @@ public sealed class MetalLbConversion(IReadOnlyCollection<JsonElement> input)
         const string Any = "";
         var interfacesByNodes = (
             from advertisement in advertisements
-            from nodes in (advertisement.NodeSelectors ?? []).Select(KeyOf).DefaultIfEmpty(Any)
+            from nodes in (advertisement.NodeSelectors ?? []).Select(selector => CanonicalText(selector, "nodeSelectors")).DefaultIfEmpty(Any)
             from name in (advertisement.Interfaces ?? []).DefaultIfEmpty(Any)
             select (nodes, name)).ToLookup(pair => pair.nodes, pair => pair.name);
         var merged = interfacesByNodes.SelectMany(names => names).ToHashSet();
         return interfacesByNodes.Select(names => names.Concat(interfacesByNodes[Any])).All(allowed => allowed.Contains(Any) || merged.IsSubsetOf(allowed));
+    }
 
-        static string KeyOf(ObjectSelector? selector) =>
-            selector is null or { IsEmpty: true } ? Any : JsonSerializer.Serialize(selector, MetalLbJson.Default.ObjectSelector);
+    /// <summary>The same text for all spellings of a selector; empty if it selects everything.</summary>
+    private static string CanonicalText(ObjectSelector? selector, string field)
+    {
+        if (selector?.ValidateOrNull(field) is not { } valid)
+            return "";
+        var labels = valid.MatchLabels?.Select(label => new LabelRequirement(label.Key, LabelOperator.In, [label.Value])) ?? [];
+        var expressions = (valid.MatchExpressions ?? []).Select(e => new LabelRequirement(e.Key ?? "", Enum.Parse<LabelOperator>(e.Operator!), e.Values ?? []));
+        return new LabelSelector(labels.Concat(expressions)).ToString();
     }
 
     public List<MetalLbSpec> Advertisements(string kind, MetalLbObject pool) =>
@@ -124,8 +132,8 @@ public sealed class MetalLbConversion(IReadOnlyCollection<JsonElement> input)
     {
         if (selectors.IsEmpty || selectors.Any(s => s is null or { IsEmpty: true }))
             return null;
-        if (selectors.Length == 1)
-            return selectors[0].ValidateOrNull(field);
+        if (selectors.DistinctBy(selector => CanonicalText(selector, field)).Count() == 1)
+            return selectors[0];
         var terms = selectors.Select(s => s switch
         {
             { MatchLabels.Count: 1, MatchExpressions: null or [] } =>
