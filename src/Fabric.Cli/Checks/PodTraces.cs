@@ -74,7 +74,7 @@ internal sealed class PodTraces : IAsyncDisposable
         var bundle = Path.Combine(_folder.FullName, node.Name + JournalBundle.Extension);
         // An export needs at least one event, and this range includes the test pods' attachments.
         var export = node.AgentExecArgs("fabric", "journal", "export", "-", $"--since={_run.PodTimeout.TotalSeconds + 300:0}s");
-        await ExecDownload.RetryAsync(() => _run.Kubectl.SaveAsync(export, bundle, _run.Interrupted));
+        await ExecDownload.RetryAsync(bundle, () => _run.Kubectl.SaveAsync(export, bundle, _run.Interrupted));
         return await JournalBundle.UnpackAsync(bundle, Path.Combine(_folder.FullName, node.Name), _run.Interrupted);
     }
 }

@@ -117,7 +117,7 @@ internal sealed partial class ClusterCollector(Kubectl kubectl, SupportBundle bu
         string[] collect = ["fabric", SupportBundleCommand.Name, "-", "--local", $"--since={since:O}"];
         try
         {
-            await ExecDownload.RetryAsync(() => kubectl.SaveAsync(node.AgentExecArgs(collect), archive, cancellationToken));
+            await ExecDownload.RetryAsync(archive, () => kubectl.SaveAsync(node.AgentExecArgs(collect), archive, cancellationToken));
         }
         catch (CommandException)
         {
@@ -130,7 +130,7 @@ internal sealed partial class ClusterCollector(Kubectl kubectl, SupportBundle bu
             var inPod = pod.ExecArgs([.. collect, $"--journal={Host}{HistoryOptions.DefaultJournal}",
                 $"--admin-socket={Host}/run/fabric/admin.sock",
                 $"--ovs-db=unix:{Host}/run/openvswitch/db.sock", $"--ovs-run-dir={Host}/run/openvswitch"]);
-            await ExecDownload.RetryAsync(() => kubectl.SaveAsync(inPod, archive, cancellationToken));
+            await ExecDownload.RetryAsync(archive, () => kubectl.SaveAsync(inPod, archive, cancellationToken));
         }
         await SupportBundle.ExtractAsync(archive, (_, _) => bundle.FolderOf(node.Name), cancellationToken);
         File.Delete(archive);
