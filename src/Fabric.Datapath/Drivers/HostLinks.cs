@@ -14,7 +14,8 @@ internal sealed class HostLinks(RouteNetlink host, IngressDrop ingressDrop, bool
     {
         if (desired.IsEmpty)
             return [];
-        var links = host.ListLinks().ToDictionary(l => l.Index);
+        // A link that is being deleted can still be desired: while the disk is full, a DEL is journalled only later.
+        var links = host.ListLinks().Where(l => l.Group != LinkReaper.RemovalGroup).ToDictionary(l => l.Index);
         var guarded = desired.Any(NeedsIngressDrop) ? ingressDrop.List().Select(c => c.Device).ToHashSet(StringComparer.Ordinal) : [];
         var wrongLimits = FindWrongRateLimits(desired);
         var repairs = ImmutableArray.CreateBuilder<HostLinkRepair>();

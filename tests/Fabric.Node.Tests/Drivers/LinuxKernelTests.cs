@@ -41,4 +41,20 @@ public sealed class LinuxKernelTests : KernelContract
         Assert.Empty(await bench.Kernel.RepairLinksAsync([wanted], CancellationToken.None));
         Assert.Contains($"drop-{name}", bench.Host.Run("nft", "list", "table", "netdev", "fabric"), StringComparison.Ordinal);
     }
+
+    [SkippableFact]
+    public async Task A_host_end_that_is_being_deleted_is_not_repaired()
+    {
+        Skip.If(LabRequirements.Missing is not null, LabRequirements.Missing ?? "");
+        using var bench = new LinuxKernelBench(static failure => Assert.Fail(failure));
+        using var pod = bench.NewSandbox();
+        var request = KernelBench.Request(1);
+        var link = await bench.Kernel.AttachAsync(request, pod, CancellationToken.None);
+        var desired = new HostLinkRequest(request.Attachment, request.HostInterface, link.HostIfIndex, link.HostMac, request.MtuBytes);
+
+        bench.Host.Ip("link", "set", request.HostInterface.Value, "down");
+        bench.Host.Ip("link", "set", request.HostInterface.Value, "name", "fabtgone", "group", $"{LinkReaper.RemovalGroup}");
+
+        Assert.Empty(await bench.Kernel.RepairLinksAsync([desired], CancellationToken.None));
+    }
 }
