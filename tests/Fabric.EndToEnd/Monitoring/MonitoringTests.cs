@@ -54,8 +54,8 @@ public sealed class MonitoringTests(MonitoringLab lab) : IClassFixture<Monitorin
         MustBeQuiet();
 
         await ExhaustResourcesAsync();
-        await FillVirtualNetworkAsync();
         await FillIpPoolAsync();
+        await FillVirtualNetworkAsync();
         await BreakNodesAsync();
         await BreakRoutingAsync();
         await WithPoliciesAsync();
@@ -104,6 +104,7 @@ public sealed class MonitoringTests(MonitoringLab lab) : IClassFixture<Monitorin
     }
 
     /// <summary>A node's full block is a fault only when the network has no other.</summary>
+    /// <remarks>Further blocks need a finalized cluster. The first IP pool has finalized this one.</remarks>
     private async Task FillVirtualNetworkAsync()
     {
         const string Alerts = """ALERTS{alertname="FabricPodAddressesLow",pool=~"small-.*"}""";
