@@ -24,7 +24,10 @@ public sealed class NativeProgramTests
         var section = Regex.Match(LabCommand.Run("readelf", "--sections", "--wide", Shipped.Agent), @" __managedcode +\w+ +(\w+) (\w+) (\w+)");
         Skip.IfNot(section.Success, "the agent is built for the .NET runtime");
         var code = File.ReadAllBytes(Shipped.Agent).AsSpan(Hex(section, 2), Hex(section, 3)).ToArray();
-        var methods = Regex.Matches(LabCommand.Run("readelf", "--debug-dump=frames,no-follow-links", Shipped.Agent), @"pc=(\w+)\.\.(\w+)")
+        // Unfiltered, the listing has 100 MB.
+        var frames = LabCommand.Run("bash", ["-o", "pipefail", "-c", "readelf --debug-dump=frames,no-follow-links \"$0\" | grep -F pc=", Shipped.Agent],
+            environment: null, deadline: TimeSpan.FromMinutes(3));
+        var methods = Regex.Matches(frames, @"pc=(\w+)\.\.(\w+)")
             .Select(range => (Start: Hex(range, 1) - Hex(section, 1), End: Hex(range, 2) - Hex(section, 1)))
             .Where(method => method.Start >= 0 && method.End <= code.Length).ToList();
 

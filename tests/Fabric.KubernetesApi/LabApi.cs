@@ -31,6 +31,9 @@ public sealed class LabApi : IDisposable
             "apiVersion: v1\nkind: Namespace\nmetadata: {name: fabric-system}",
             "apiVersion: v1\nkind: Secret\nmetadata: {name: fabric-remoting, namespace: fabric-system}",
         ]));
+        // On a busy machine, the first TLS handshake can exceed the client's timeout. Agents retry; a test's own calls do not.
+        if (real is not null)
+            LabWait.Until(AnswersAdmin, "the API server answers", real.StartWithin);
     }
 
     /// <summary>On loopback.</summary>
@@ -178,6 +181,19 @@ public sealed class LabApi : IDisposable
     private string Url => string.Create(CultureInfo.InvariantCulture, $"http://{_alsoAt}:{Port}");
 
     private static string StandingCredentials => $$"""{"token": "{{StandingToken}}"}""";
+
+    private bool AnswersAdmin()
+    {
+        try
+        {
+            Wait(Task.Run(() => _admin.ListAsync(NodeObject.Resource, ObjectQuery.All, 0, null, null, default)));
+            return true;
+        }
+        catch (KubernetesException e) when (e.Fault == ApiFault.Unreachable)
+        {
+            return false;
+        }
+    }
 
     private string Write(string user, string url, string credentials)
     {

@@ -82,8 +82,8 @@ public sealed partial class LabKubernetes : IDisposable
     /// <summary>Further arguments of the API server, from its next <see cref="Restart"/> on.</summary>
     public IReadOnlyList<string> Arguments { get; set; } = [];
 
-    /// <summary>How long a start may take.</summary>
-    public TimeSpan StartWithin { get; set; } = TimeSpan.FromSeconds(60);
+    /// <summary>How long a start may take. Beside other labs on two cores, it can take over a minute.</summary>
+    public TimeSpan StartWithin { get; set; } = TimeSpan.FromMinutes(3);
 
     /// <summary>Where its etcd takes clients.</summary>
     public string EtcdUrl => string.Create(CultureInfo.InvariantCulture, $"http://127.0.0.1:{_etcdPort}");
