@@ -27,16 +27,23 @@ internal static class HostPortFindings
     private static async Task<Attempt?> FindDenialAsync(EvidenceSource source, ClientRoute route, Finding unanswered, NodeName node)
     {
         var records = await source.QueryAsync([node], EvidenceRoutes.Attempts, _ => source.Range with { OnlyFailed = true });
-        var (first, last) = (unanswered.Failures[0].Time, unanswered.Failures[^1].Time);
         var directFlows = route.ClientAttempts.Where(a => a.Node != node).Select(a => (a.Flow.Source.Address, a.Flow.Target.Address, a.Flow.Port)).ToHashSet();
         return Attempt.Extract(records, source.Range)
             .Where(a => a is { Outcome: null, Flow.Target.Pod: not null } && a.Flow.Target.Node == node && a.Protocol == route.Protocol
                 && (a.Flow.Source.Address == route.Source || NodeOf(source, a.Flow.Source) is { } sender && sender == route.Client.Node))
             // Packets that were already addressed to the pod when they left the client's node did not use the host port.
             .Where(a => !directFlows.Contains((a.Flow.Source.Address, a.Flow.Target.Address, a.Flow.Port)))
-            .GroupBy(a => (a.Flow.Target.Address, a.Flow.Port), (_, denials) => denials.ToList())
-            .FirstOrDefault(denials => (denials[0].Time - first).Duration() < Attempt.Tolerance
-                && (denials[^1].Time - last).Duration() < 4 * Attempt.Tolerance)?[^1];
+            .GroupBy(a => (a.Flow.Target.Address, a.Flow.Port))
+            .SelectMany(OutcomeFindings.SplitAtGaps)
+            .FirstOrDefault(denials => Coincide(denials, unanswered))?[^1];
+    }
+
+    private static bool Coincide(List<Attempt> denials, Finding unanswered)
+    {
+        // A denial can follow the last recorded failure: the client retransmits, and that attempt is still pending or has succeeded.
+        var afterLastFailure = unanswered.Period with { From = unanswered.Failures[^1].Time };
+        return (denials[0].Time - unanswered.Failures[0].Time).Duration() < Attempt.Tolerance
+            && afterLastFailure.Contains(denials[^1].Time, 4 * Attempt.Tolerance);
     }
 
     private static Finding Describe(ClientRoute route, Finding unanswered, NodeName node, Attempt? denial)
