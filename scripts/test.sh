@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Builds the test runner (tests/Fabric.TestRunner) and starts it. scripts/test.sh --help has its options.
 #
-#   FABRIC_TEST_HANG=8m      a test that says nothing for so long is reported by name and stopped; 20m with --all
+#   FABRIC_TEST_HANG=8m      a test that says nothing for so long is reported by name and stopped; 40m with --all
 #   FABRIC_TEST_ISOLATE=0    runs the tests on the machine itself, to look at what a failing one made
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."

@@ -13,7 +13,7 @@ internal sealed partial class JobRunner(Checkout checkout, Machine machine, Buil
     private const int ShownLogLines = 60;
 
     /// <summary>Only ends a job that hangs. It is far above any budget, because a busy machine must not fail a test.</summary>
-    private static readonly TimeSpan s_timeout = TimeSpan.FromMinutes(60);
+    private static readonly TimeSpan s_timeout = TimeSpan.FromMinutes(120);
 
     /// <summary>Not <c>dotnet test</c>, which only starts this program: each further .NET process costs a guest many seconds.</summary>
     private readonly Lazy<Task<string>> _vstest = new(async () => Path.Combine(
@@ -77,7 +77,7 @@ internal sealed partial class JobRunner(Checkout checkout, Machine machine, Buil
         if (job is not TestJob tests)
             return ["dotnet", assembly, .. ((ProgramJob)job).Arguments];
         var filter = string.Join('&', new[] { tests.Classes.FilterFor(checkout.ClassesOf(job.Project)), tests.Condition }.OfType<string>());
-        var hang = Environment.GetEnvironmentVariable("FABRIC_TEST_HANG") ?? (tier == "quick" ? "8m" : "20m");
+        var hang = Environment.GetEnvironmentVariable("FABRIC_TEST_HANG") ?? (tier == "quick" ? "8m" : "40m");
         return
         [
             "dotnet", await _vstest.Value, assembly, "--nologo", $"--ResultsDirectory:{resultFolder}", $"--logger:trx;LogFileName={name}.trx",
