@@ -46,11 +46,8 @@ public sealed class TroubledApiTests(TroubledApiLab lab) : IClassFixture<Trouble
 
             Task AttachAsync() => Task.WhenAll(churns.Select(c => c.AttachAsync(2)));
         }));
-        // Each round has three outages, and two of them restart the API server. While a restarted server fills its cache, it may reject the
-        // version of a list that it has just served. That is a further failure of that watch, with its own recovery.
-        var rejectedWatches = lab.Nodes.Max(node => MostRejectionsOfOneWatch(log.Of(node)));
-        Assert.InRange(rejectedWatches, 0, 2 * Rounds);
-        log.MustBeAtMost((3 * Rounds) + rejectedWatches);
+        // Each round has three troubles.
+        log.MustBeAtMost(3 * Rounds);
     });
 
     [SkippableFact]
@@ -120,13 +117,6 @@ public sealed class TroubledApiTests(TroubledApiLab lab) : IClassFixture<Trouble
         Assert.True(node.IsServing);
         log.MustBeAtMost(1);
     });
-
-    private static int MostRejectionsOfOneWatch(string[] warnings) => warnings
-        .Select(warning => warning.Split(": too old resource version"))
-        .Where(parts => parts.Length > 1)
-        .GroupBy(parts => parts[0], (_, rejections) => rejections.Count())
-        .DefaultIfEmpty()
-        .Max();
 
     /// <summary>All are members, have tunnels to each other, and have exactly these pods, which reach each other.</summary>
     private async Task MustBeWholeAsync(Pod[][] pods)
