@@ -91,10 +91,13 @@ public sealed class Informer<T, TCached>(IKubernetesApi api, ResourceKind<T> kin
     /// <exception cref="OperationCanceledException">Cancelled.</exception>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
+        var hasRetriedList = false;
         while (true)
         {
             var isFreshList = _version is null;
             KubernetesException? failure = null;
+            if (_attempts == 0)
+                hasRetriedList = false;
             _attempts++;
             try
             {
@@ -117,6 +120,12 @@ public sealed class Informer<T, TCached>(IKubernetesApi api, ResourceKind<T> kin
                 // An expired version is a fault only if it comes from a list that was just read.
                 if (e.Fault == ApiFault.Expired && (!isFreshList || _isSnapshotUnconfirmed || _attempts == 0))
                     continue;
+                // Even that is normal once: the cache of a restarted API server may begin after the version of a list that it has served.
+                if (e.Fault == ApiFault.Expired && !hasRetriedList)
+                {
+                    hasRetriedList = true;
+                    continue;
+                }
                 RecordFault(e);
             }
             if (failure is { IsSuppressed: true })

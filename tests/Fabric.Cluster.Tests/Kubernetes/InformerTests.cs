@@ -3,6 +3,7 @@ using Fabric.Kubernetes;
 using Fabric.Lab;
 using Fabric.Messages;
 using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Time.Testing;
 using static Fabric.Cluster.Tests.ScriptedServer;
 
 namespace Fabric.Cluster.Tests;
@@ -34,6 +35,39 @@ public sealed class InformerTests
         Assert.True(informer.HasSynced);
         await stop.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => running);
+    }
+
+    [Theory]
+    [InlineData("rejected", 0)]
+    [InlineData("rejected worked rejected", 0)]
+    [InlineData("rejected rejected", 2)]
+    public async Task A_410_for_a_new_list_is_reported_only_when_it_repeats(string watches, int expectedReports)
+    {
+        const string Gone = """{"type":"ERROR","object":{"code":410,"reason":"Expired","message":"too old"}}""" + "\n";
+        const string Added = """{"type":"ADDED","object":{"metadata":{"name":"a","resourceVersion":"6"}}}""" + "\n";
+        var emptyList = Answer("200 OK", """{"metadata":{"resourceVersion":"5"},"items":[]}""");
+        using var server = new ScriptedServer(
+        [
+            .. watches.Split(' ').SelectMany(watch => new[] { emptyList, Answer("200 OK", watch == "worked" ? Added + Gone : Gone) }),
+            Answer("200 OK", """{"metadata":{"resourceVersion":"9"},"items":[{"metadata":{"name":"b"}}]}"""),
+            null,
+        ]);
+        using var api = server.Open();
+        var (time, reports) = (new FakeTimeProvider(), new List<string>());
+        var informer = new Informer<NodeObject, string>(
+            api, NodeObject.Resource, ObjectQuery.All, n => n.Metadata.Name!, time, new CallbackLogger(reports.Add), () => -1)
+        {
+            // A watch counts as working once it has lasted a second.
+            OnChanged = (_, _) => time.Advance(TimeSpan.FromSeconds(1)),
+        };
+        using var stop = new CancellationTokenSource(TimeSpan.FromSeconds(60));
+        var running = informer.RunAsync(stop.Token);
+
+        await informer.Changed.UntilAsync(() => informer.Objects.ContainsValue("b"), stop.Token);
+        await stop.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => running);
+
+        Assert.Equal(expectedReports, reports.Count);
     }
 
     [Fact]
