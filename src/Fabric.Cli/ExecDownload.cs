@@ -7,6 +7,8 @@ namespace Fabric.Cli;
 /// <summary>Repeats a download through <c>kubectl exec</c>, whose stream can break on a slow connection (kubernetes/kubernetes#60140).</summary>
 internal static class ExecDownload
 {
+    public const string StreamErrorRemedy = "check the connection to the API server";
+
     private const int MaxAttempts = 3, EmptyGzipBytes = 20;
 
     private const string Truncated = "the output of kubectl exec is incomplete";

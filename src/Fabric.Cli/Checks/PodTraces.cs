@@ -37,7 +37,7 @@ internal sealed class PodTraces : IAsyncDisposable
         }
         catch (Exception e) when (e is CommandException or HistoryException or JournalException)
         {
-            var remedy = ExecDownload.IsStreamError(e) ? "check the connection to the API server" : "use the fabric command of the agents' version";
+            var remedy = ExecDownload.IsStreamError(e) ? ExecDownload.StreamErrorRemedy : "use the fabric command of the agents' version";
             traces.Results.Add(CheckResult.Warn("trace", $"the results are not compared with the flows: {e.Message}", remedy));
         }
         catch

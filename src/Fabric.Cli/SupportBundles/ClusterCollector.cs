@@ -150,7 +150,7 @@ internal sealed partial class ClusterCollector(Kubectl kubectl, SupportBundle bu
         }
         catch (Exception e) when (e is CommandException or HistoryException)
         {
-            bundle.ReportMissing(itemName, e.Message);
+            bundle.ReportMissing(itemName, ExecDownload.IsStreamError(e) ? $"{e.Message}; {ExecDownload.StreamErrorRemedy}" : e.Message);
             return false;
         }
     }
