@@ -73,6 +73,9 @@ public sealed class Reconciler
     /// <summary>Why the bridge may not forward; null while <see cref="IsInSync"/>.</summary>
     public string? OutageReason => IsInSync ? null : $"Open vSwitch does not answer, or is not in sync yet{(Fault is null ? "" : $": {Fault}")}";
 
+    /// <summary>While Open vSwitch is disconnected, the time since the bridge was last in sync, or since the start. Otherwise null.</summary>
+    public TimeSpan? OvsDowntime => _needsResync && !_switch.IsConnected ? _time.GetElapsedTime(_lostAt) : null;
+
     /// <summary>Why the last pass failed; null while <see cref="IsInSync"/>, and before the first failure.</summary>
     public string? Fault { get; private set; }
 
@@ -229,9 +232,10 @@ public sealed class Reconciler
 
     private void OnSwitchLost(string reason)
     {
+        if (!_needsResync)
+            _lostAt = _time.GetTimestamp();
         if (!_needsResync && !_stopping)
         {
-            _lostAt = _time.GetTimestamp();
             _lossReason = reason;
             _observer.SwitchLost(reason);
             _log.Record(new NodeEvent.SwitchLost(reason));

@@ -15,15 +15,13 @@ namespace Fabric.Bgp.Agent;
 
 /// <summary>Collects the inputs of a node's BGP configuration. Lives on the event loop.</summary>
 internal sealed class BgpInputReader(BgpObjectSource objects, ServiceAddressSource services, OwnNode ownNode, NodeProjection projection,
-    ClusterAssignments addresses, MembershipStatus membership, Reconciler reconciler, ISwitch ovs, HostNetworkWatch hostNetwork, NodeOptions options,
-    TimeProvider time)
+    ClusterAssignments addresses, MembershipStatus membership, Reconciler reconciler, HostNetworkWatch hostNetwork, NodeOptions options)
 {
     /// <summary>
     /// Service routes are withdrawn after an Open vSwitch outage this long. A restart is shorter, and the kernel datapath forwards meanwhile.
     /// </summary>
     private static readonly TimeSpan OvsTimeout = TimeSpan.FromSeconds(5);
 
-    private long _ovsSeenAt = time.GetTimestamp();
     private bool _hasForwarded;
     private string? _subnetFault;
     private (BridgeEvent.BridgeConfigured? Bridge, ImmutableArray<Cidr> Subnets) _underlay;
@@ -37,8 +35,6 @@ internal sealed class BgpInputReader(BgpObjectSource objects, ServiceAddressSour
     public BgpInputs? Read()
     {
         var state = projection.State;
-        if (ovs.IsConnected)
-            _ovsSeenAt = time.GetTimestamp();
         // After a boot, no route may attract traffic before the bridge has its flows.
         _hasForwarded |= reconciler.IsInSync && (options.Services != ServiceScope.All || state.ServiceProxy?.HasSynced == true);
         if (!_hasForwarded || objects.Read() is not { } objectSet || ownNode.Current is not { } node || state.Bridge.Configured is not { } bridge)
@@ -53,7 +49,7 @@ internal sealed class BgpInputReader(BgpObjectSource objects, ServiceAddressSour
         return new BgpInputs(node, bridge, _underlay.Subnets, !state.PodCidrs.IsEmpty, objectSet, serviceAddresses, state.EgressIps, addresses.Addresses,
             membership.RemovalReason is not null ? "this node was removed from the cluster"
             : membership.IsDrained ? "this node is drained"
-            : time.GetElapsedTime(_ovsSeenAt) > OvsTimeout ? "Open vSwitch does not answer" : null, _hostAddresses) { Prefixes = state.Prefixes };
+            : reconciler.OvsDowntime > OvsTimeout ? "Open vSwitch does not answer" : null, _hostAddresses) { Prefixes = state.Prefixes };
     }
 
     /// <param name="changed">Called whenever the result of <see cref="Read"/> may have changed.</param>

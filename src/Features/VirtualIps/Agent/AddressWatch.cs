@@ -14,9 +14,9 @@ namespace Fabric.VirtualIps.Agent;
 /// A dead agent does not mean a dead node: the host still responds, and keeps its addresses for a while. The leader takes longer to notice a failure, and may
 /// have run on the failed host. Lives on the event loop.
 /// </remarks>
-/// <param name="isOvsConnected">Whether Open vSwitch is connected.</param>
+/// <param name="ovsDowntime">How long Open vSwitch has been unavailable; null while it is connected.</param>
 internal sealed partial class AddressWatch(
-    NodeName self, IAddressAssignments assignments, IHostProbe probe, Func<bool> isOvsConnected, NodeProjection projection,
+    NodeName self, IAddressAssignments assignments, IHostProbe probe, Func<TimeSpan?> ovsDowntime, NodeProjection projection,
     TimeProvider time, ILogger<AddressWatch> log)
 {
     private static readonly TimeSpan ProbeInterval = TimeSpan.FromMilliseconds(500);
@@ -42,7 +42,6 @@ internal sealed partial class AddressWatch(
     private static readonly TimeSpan MaxStateAge = TimeSpan.FromSeconds(5);
 
     private readonly PeerLiveness _liveness = new(probe, time);
-    private long _connectedAt = time.GetTimestamp();
     private long? _probedAt;
     private (AddressAssignments.Failure? Failure, long At)? _healthy;
     private Task _reporting = Task.CompletedTask;
@@ -118,9 +117,9 @@ internal sealed partial class AddressWatch(
 
     private void EvaluateHealth(bool isCutOff)
     {
-        if (isOvsConnected())
-            (_connectedAt, _wasOvsConnected) = (time.GetTimestamp(), true);
-        (_isCutOff, _isOvsDown) = (isCutOff, time.GetElapsedTime(_connectedAt) >= OvsOutageTimeout);
+        var downtime = ovsDowntime();
+        _wasOvsConnected |= downtime is null;
+        (_isCutOff, _isOvsDown) = (isCutOff, downtime >= OvsOutageTimeout);
         var reason = _isOvsDown ? "its Open vSwitch does not answer"
             : isCutOff ? "it can't reach the cluster store and one or more other nodes, so it may be isolated" : null;
         if (reason == WithdrawReason)

@@ -33,8 +33,8 @@ internal static class VirtualIpParts
         .AddSingleton<IAddressAssignments>(s => s.GetRequiredService<ClusterAssignments>())
         .AddSingleton(s =>
         {
-            var ovs = s.GetRequiredService<ISwitch>();
-            return s.Create<AddressWatch>(s.GetRequiredService<NodeOptions>().NodeName, (Func<bool>)(() => ovs.IsConnected));
+            var reconciler = s.GetRequiredService<Reconciler>();
+            return s.Create<AddressWatch>(s.GetRequiredService<NodeOptions>().NodeName, (Func<TimeSpan?>)(() => reconciler.OvsDowntime));
         })
         .AddSingleton<IVirtualIpAnnouncer, Layer2Announcer>()
         .AddPart(s => s.Create<VirtualIpSpeaker>(s.GetRequiredService<NodeOptions>().NodeName))

@@ -23,6 +23,7 @@ internal sealed class AddressWorld(SimulatedTime time) : IAddressAssignments, IH
 
     private readonly CancellationTokenSource _life = new();
     private Task _running = Task.CompletedTask;
+    private long? _switchLostAt;
 
     /// <summary>What the store has.</summary>
     public AddressAssignments.State Stored { get; private set; } = Entity.Initial;
@@ -46,7 +47,11 @@ internal sealed class AddressWorld(SimulatedTime time) : IAddressAssignments, IH
     /// <summary>Set while the agent does not run: what it waits for does not come.</summary>
     public TaskCompletionSource? Paused { get; set; }
 
-    public bool HasSwitch { get; set; } = true;
+    public bool HasSwitch
+    {
+        get => _switchLostAt is null;
+        set => _switchLostAt = value ? null : time.GetTimestamp();
+    }
 
     public bool IsCutOff { get; set; }
 
@@ -161,6 +166,8 @@ internal sealed class AddressWorld(SimulatedTime time) : IAddressAssignments, IH
 
     public Task<ImmutableArray<IpAddress>> ReadAsync(CancellationToken cancellationToken) => KernelFault is { } fault ? throw fault : Task.FromResult(Held);
 
+    private TimeSpan? OvsDowntime() => _switchLostAt is { } lostAt ? time.GetElapsedTime(lostAt) : null;
+
     private async Task StartAsync(string[] nodes, IVirtualIpAnnouncer[] others)
     {
         var loggers = NullLoggerFactory.Instance;
@@ -168,7 +175,7 @@ internal sealed class AddressWorld(SimulatedTime time) : IAddressAssignments, IH
         Decide(new AddressAssignments.Command.Sync(ImmutableSortedDictionary<IpAddress, ImmutableArray<NodeName>?>.Empty,
             nodes.ToImmutableSortedDictionary(n => new NodeName(n), _ => (string?)null)));
         Hear();
-        Watch = new AddressWatch(new NodeName(Self), this, this, () => HasSwitch, fold, time, loggers.CreateLogger<AddressWatch>());
+        Watch = new AddressWatch(new NodeName(Self), this, this, OvsDowntime, fold, time, loggers.CreateLogger<AddressWatch>());
         _running = new VirtualIpSpeaker(new NodeName(Self), this, [new Layer2Announcer(this), .. others], Watch, time, loggers).RunAsync(_life.Token);
         // Everybody has answered once.
         Place("192.0.2.1", nodes[^1]);

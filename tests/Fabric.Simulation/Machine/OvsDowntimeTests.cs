@@ -1,0 +1,25 @@
+namespace Fabric.Simulation;
+
+/// <summary>The duration of an Open vSwitch outage, which decides when a node withdraws its routes and virtual IPs.</summary>
+public sealed class OvsDowntimeTests
+{
+    [Fact]
+    public void Each_outage_is_timed_from_its_start_whenever_it_is_read() => Seeds.Run(nameof(OvsDowntimeTests), 10, run =>
+    {
+        var node = new TestNode(run);
+        foreach (var outage in (TimeSpan[])[TimeSpan.FromSeconds(20), TimeSpan.FromSeconds(1)])
+        {
+            Assert.Null(node.Reconciler.OvsDowntime);
+            run.Loop.RunFor(TimeSpan.FromMinutes(1));
+
+            node.Machine.Switch.Stop();
+            node.Until(() => !node.Reconciler.IsInSync, "the session is lost");
+            run.Loop.RunFor(outage);
+
+            // The simulated clock's resolution is 0.28 microseconds.
+            Assert.Equal(outage.TotalMicroseconds, Assert.NotNull(node.Reconciler.OvsDowntime).TotalMicroseconds, tolerance: 1);
+            node.Machine.Switch.Start();
+            node.Until(() => node.Reconciler.IsInSync, "the session is restored");
+        }
+    });
+}
