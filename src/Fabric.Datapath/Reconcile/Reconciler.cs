@@ -38,6 +38,7 @@ public sealed class Reconciler
     private bool _stopping;
     private CancellationToken _stoppingToken;
     private long _lostAt;
+    private long? _disconnectedAt;
     private string _lossReason = "the agent was not connected yet";
 
     public Reconciler(ISwitch ovs, NodeProjection projection, FlowPlan plan, IEntityHost host, TimeProvider time, IReconcileObserver observer)
@@ -47,7 +48,7 @@ public sealed class Reconciler
         _plan = plan;
         _time = time;
         _observer = observer;
-        _lostAt = time.GetTimestamp();
+        _disconnectedAt = _lostAt = time.GetTimestamp();
         _waiters = new ReconcileWaiters(projection, ovs, this);
         _outageTimeout = new OvsOutageTimeout(time, Loop);
         _ports = new PodPorts(ovs, DesiredState, time);
@@ -73,8 +74,9 @@ public sealed class Reconciler
     /// <summary>Why the bridge may not forward; null while <see cref="IsInSync"/>.</summary>
     public string? OutageReason => IsInSync ? null : $"Open vSwitch does not answer, or is not in sync yet{(Fault is null ? "" : $": {Fault}")}";
 
-    /// <summary>While Open vSwitch is disconnected, the time since the bridge was last in sync, or since the start. Otherwise null.</summary>
-    public TimeSpan? OvsDowntime => _needsResync && !_switch.IsConnected ? _time.GetElapsedTime(_lostAt) : null;
+    /// <summary>While Open vSwitch is disconnected, the time since the session was lost, or since the start. Otherwise null.</summary>
+    /// <remarks>Only a complete resynchronization ends an outage, so an Open vSwitch that keeps crashing has one long outage.</remarks>
+    public TimeSpan? OvsDowntime => !_switch.IsConnected && _disconnectedAt is { } since ? _time.GetElapsedTime(since) : null;
 
     /// <summary>Why the last pass failed; null while <see cref="IsInSync"/>, and before the first failure.</summary>
     public string? Fault { get; private set; }
@@ -232,10 +234,11 @@ public sealed class Reconciler
 
     private void OnSwitchLost(string reason)
     {
-        if (!_needsResync)
-            _lostAt = _time.GetTimestamp();
+        if (!_switch.IsConnected)
+            _disconnectedAt ??= _time.GetTimestamp();
         if (!_needsResync && !_stopping)
         {
+            _lostAt = _time.GetTimestamp();
             _lossReason = reason;
             _observer.SwitchLost(reason);
             _log.Record(new NodeEvent.SwitchLost(reason));
@@ -263,6 +266,8 @@ public sealed class Reconciler
             await _flows.ResyncAsync(bridge, desired, _lossReason, cancellationToken);
             await _switch.CompleteFlowRestoreAsync(cancellationToken);
             (_needsResync, Fault, resynced) = (false, null, true);
+            if (_switch.IsConnected)
+                _disconnectedAt = null;
             _outageTimeout.Reset();
         }
         else if (isAudit)

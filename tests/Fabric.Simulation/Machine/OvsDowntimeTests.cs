@@ -22,4 +22,19 @@ public sealed class OvsDowntimeTests
             node.Until(() => node.Reconciler.IsInSync, "the session is restored");
         }
     });
+
+    [Fact]
+    public void Time_out_of_sync_before_the_disconnection_does_not_count() => Seeds.Run($"{nameof(OvsDowntimeTests)}.OutOfSync", 10, run =>
+    {
+        var node = new TestNode(run);
+        node.Machine.Faults = new HostFaults { SwitchFails = 1 };
+        node.Until(() => !node.Reconciler.IsInSync, "an audit fails");
+        run.Loop.RunFor(TimeSpan.FromMinutes(1));
+        Assert.Null(node.Reconciler.OvsDowntime);
+
+        node.Machine.Switch.Stop();
+        node.Until(() => node.Reconciler.OvsDowntime is not null, "the session is lost");
+
+        Assert.Equal(TimeSpan.Zero, node.Reconciler.OvsDowntime);
+    });
 }
