@@ -41,6 +41,9 @@ public sealed class Informer<T, TCached>(IKubernetesApi api, ResourceKind<T> kin
     private bool _isSnapshotUnconfirmed;
     private int _throttles;
 
+    // Whether the server accepted the last watch, and it ended within MinRetryDelay.
+    private bool _wasWatchCutShort;
+
     // Attempts since a watch last worked.
     private int _attempts;
 
@@ -86,6 +89,9 @@ public sealed class Informer<T, TCached>(IKubernetesApi api, ResourceKind<T> kin
 
     /// <summary>The name in messages. It includes the selector, because an agent may watch one kind twice, such as its own Node and all Nodes.</summary>
     private string DisplayName => (query.FieldSelector ?? query.LabelSelector) is { } selector ? $"{kind} ({selector})" : $"{kind}";
+
+    /// <summary>Whether the current fault can recur although lists succeed and watches are accepted. Then it ends only when a watch works.</summary>
+    private bool NeedsWorkingWatch => Fault is { } fault && (_wasWatchCutShort || fault.Fault == ApiFault.Expired);
 
     /// <summary>Lists and watches until cancelled.</summary>
     /// <exception cref="OperationCanceledException">Cancelled.</exception>
@@ -166,6 +172,8 @@ public sealed class Informer<T, TCached>(IKubernetesApi api, ResourceKind<T> kin
             return false;
         ReplaceObjects(all.ToImmutable());
         ConfirmVersion(version);
+        if (!NeedsWorkingWatch)
+            ClearFault();
         return true;
     }
 
@@ -201,6 +209,7 @@ public sealed class Informer<T, TCached>(IKubernetesApi api, ResourceKind<T> kin
     private async Task WatchAsync(CancellationToken cancellationToken)
     {
         long? acceptedAt = null;
+        using var ended = new CancellationTokenSource();
         try
         {
             await foreach (var e in api.WatchAsync(kind, query, _version!, Accepted, cancellationToken))
@@ -208,25 +217,43 @@ public sealed class Informer<T, TCached>(IKubernetesApi api, ResourceKind<T> kin
         }
         finally
         {
+            ended.Cancel();
+            var hasLasted = acceptedAt is { } at && time.GetElapsedTime(at) >= MinRetryDelay;
+            _wasWatchCutShort = acceptedAt is not null && !hasLasted;
             // A server that ends each watch at once gets a backoff too.
-            if (acceptedAt is { } at && time.GetElapsedTime(at) >= MinRetryDelay)
-                _attempts = 0;
-            else
-                _attempts = Math.Max(1, _attempts);
+            _attempts = hasLasted ? 0 : Math.Max(1, _attempts);
         }
 
         // Unchanged objects cause no events, and bookmarks are optional, so an accepted watch must be enough to clear a fault.
         void Accepted()
         {
             acceptedAt = time.GetTimestamp();
-            ClearFault();
+            if (NeedsWorkingWatch)
+                _ = ClearFaultIfWatchLastsAsync(ended.Token);
+            else
+                ClearFault();
         }
+    }
+
+    private async Task ClearFaultIfWatchLastsAsync(CancellationToken watchEnded)
+    {
+        try
+        {
+            await Task.Delay(MinRetryDelay, time, watchEnded);
+        }
+        catch (OperationCanceledException)
+        {
+            return;
+        }
+        if (!watchEnded.IsCancellationRequested)
+            ClearFault();
     }
 
     private void Apply(WatchEvent<T> e)
     {
         (_isSnapshotUnconfirmed, _attempts) = (false, 0);
         ConfirmVersion(e.Version);
+        ClearFault();
         var before = Objects;
         switch (e)
         {
@@ -296,7 +323,6 @@ public sealed class Informer<T, TCached>(IKubernetesApi api, ResourceKind<T> kin
     {
         _version = version ?? _version;
         _confirmedAt = time.GetTimestamp();
-        ClearFault();
     }
 
     private void ClearFault()

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Threading.Channels;
 using Fabric.Kubernetes;
 using Fabric.Lab;
@@ -11,6 +12,8 @@ namespace Fabric.Cluster.Tests;
 /// <summary>What an informer has after whatever its server answered.</summary>
 public sealed class InformerTests
 {
+    private static readonly string s_emptyList = Answer("200 OK", """{"metadata":{"resourceVersion":"5"},"items":[]}""");
+
     [Fact]
     public async Task After_a_410_it_relists_in_pages_and_drops_objects_deleted_meanwhile()
     {
@@ -41,33 +44,30 @@ public sealed class InformerTests
     [InlineData("rejected", 0)]
     [InlineData("rejected worked rejected", 0)]
     [InlineData("rejected rejected", 2)]
-    public async Task A_410_for_a_new_list_is_reported_only_when_it_repeats(string watches, int expectedReports)
+    [InlineData("rejected rejected rejected rejected", 2)]
+    [InlineData("refused refused refused refused", 2)]
+    public async Task A_410_for_a_new_list_is_reported_once_and_only_when_it_repeats(string watches, int expectedReports)
     {
-        const string Gone = """{"type":"ERROR","object":{"code":410,"reason":"Expired","message":"too old"}}""" + "\n";
+        const string Status = """{"kind":"Status","code":410,"reason":"Expired","message":"too old"}""";
+        const string Gone = $$"""{"type":"ERROR","object":{{Status}} }""" + "\n";
         const string Added = """{"type":"ADDED","object":{"metadata":{"name":"a","resourceVersion":"6"}}}""" + "\n";
-        var emptyList = Answer("200 OK", """{"metadata":{"resourceVersion":"5"},"items":[]}""");
-        using var server = new ScriptedServer(
-        [
-            .. watches.Split(' ').SelectMany(watch => new[] { emptyList, Answer("200 OK", watch == "worked" ? Added + Gone : Gone) }),
-            Answer("200 OK", """{"metadata":{"resourceVersion":"9"},"items":[{"metadata":{"name":"b"}}]}"""),
-            null,
-        ]);
-        using var api = server.Open();
-        var (time, reports) = (new FakeTimeProvider(), new List<string>());
-        var informer = new Informer<NodeObject, string>(
-            api, NodeObject.Resource, ObjectQuery.All, n => n.Metadata.Name!, time, new CallbackLogger(reports.Add), () => -1)
-        {
-            // A watch counts as working once it has lasted a second.
-            OnChanged = (_, _) => time.Advance(TimeSpan.FromSeconds(1)),
-        };
-        using var stop = new CancellationTokenSource(TimeSpan.FromSeconds(60));
-        var running = informer.RunAsync(stop.Token);
+        string AnswerTo(string watch) => watch == "refused" ? Answer("410 Gone", Status) : Answer("200 OK", watch == "worked" ? Added + Gone : Gone);
 
-        await informer.Changed.UntilAsync(() => informer.Objects.ContainsValue("b"), stop.Token);
-        await stop.CancelAsync();
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => running);
+        var reports = await ReportsUntilRecoveryAsync([.. watches.Split(' ').SelectMany(watch => new[] { s_emptyList, AnswerTo(watch) }), s_emptyList]);
 
         Assert.Equal(expectedReports, reports.Count);
+    }
+
+    [Fact]
+    public async Task Watches_that_are_accepted_and_then_fail_at_once_are_one_outage()
+    {
+        var failing = Answer("200 OK", """{"type":"ERROR","object":{"code":500,"reason":"InternalError","message":"no leader"}}""" + "\n");
+
+        var reports = await ReportsUntilRecoveryAsync([s_emptyList, failing, VersionCheck, failing, VersionCheck, failing, VersionCheck]);
+
+        Assert.Collection(reports,
+            report => Assert.Contains("can't be watched", report, StringComparison.Ordinal),
+            report => Assert.EndsWith("the Kubernetes API answers again", report, StringComparison.Ordinal));
     }
 
     [Fact]
@@ -232,5 +232,31 @@ public sealed class InformerTests
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => running);
 
         Assert.Equal(2, informer.Changed.Count);
+    }
+
+    /// <summary>The lines that an informer logs until it has no fault any more, when an idle watch follows the script.</summary>
+    private static async Task<IReadOnlyList<string>> ReportsUntilRecoveryAsync(string[] script)
+    {
+        using var server = new ScriptedServer([.. script, IdleWatch]);
+        using var api = server.Open();
+        var (time, reports) = (new FakeTimeProvider(), new ConcurrentQueue<string>());
+        var informer = new Informer<NodeObject, string>(
+            api, NodeObject.Resource, ObjectQuery.All, n => n.Metadata.Name!, time, new CallbackLogger(reports.Enqueue), () => -1)
+        {
+            // A watch counts as working once it has lasted a second.
+            OnChanged = (_, _) => time.Advance(TimeSpan.FromSeconds(1)),
+        };
+        using var stop = new CancellationTokenSource();
+        var running = informer.RunAsync(stop.Token);
+
+        await LabWait.UntilAsync(() => Task.FromResult(server.Requests.Count > script.Length), "the last watch starts", TimeSpan.FromSeconds(60));
+        await LabWait.UntilAsync(() =>
+        {
+            time.Advance(TimeSpan.FromSeconds(1));
+            return Task.FromResult(informer.Fault is null && reports.Count != 1);
+        }, "the recovery is reported", TimeSpan.FromSeconds(60));
+        await stop.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => running);
+        return [.. reports];
     }
 }

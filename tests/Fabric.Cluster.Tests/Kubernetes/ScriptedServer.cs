@@ -26,6 +26,9 @@ internal sealed class ScriptedServer : IDisposable
     /// <summary>The answer to the read with which the client checks a version before it resumes a watch.</summary>
     internal static string VersionCheck { get; } = Answer("200 OK", """{"metadata":{"resourceVersion":"100"},"items":[]}""");
 
+    /// <summary>A watch that is accepted, stays open, and has no events.</summary>
+    internal const string IdleWatch = "HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nTransfer-Encoding: chunked\r\n\r\n";
+
     internal string Url => $"http://{_listener.LocalEndpoint}";
 
     internal string TokenFile => Path.Combine(_folder, "token");
@@ -75,7 +78,8 @@ internal sealed class ScriptedServer : IDisposable
             if (script[i] is not { } answer)
                 continue;
             await client.GetStream().WriteAsync(Encoding.UTF8.GetBytes(answer));
-            client.Client.Shutdown(SocketShutdown.Send);
+            if (answer != IdleWatch)
+                client.Client.Shutdown(SocketShutdown.Send);
         }
     }
 }
