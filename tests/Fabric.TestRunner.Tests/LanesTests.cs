@@ -41,6 +41,16 @@ public sealed class LanesTests
     }
 
     [Fact]
+    public void A_part_with_a_guest_runs_its_other_jobs_at_the_normal_priority()
+    {
+        var (onHost, inGuest) = (Jobs.OnHost(Jobs.EndToEnd), Jobs.InGuest(Jobs.KernelTests));
+        var part = new Part("both", TimeSpan.FromMinutes(1), onHost, inGuest);
+
+        Assert.Equal(Lane.Guest, part.Lane);
+        Assert.Equal([Lane.Host, Lane.Guest], part.Jobs.Select(part.PriorityOf));
+    }
+
+    [Fact]
     public async Task A_run_that_is_stopped_starts_nothing_more_and_waits_for_what_runs()
     {
         using var stop = new CancellationTokenSource();

@@ -87,7 +87,10 @@ internal sealed record Part(string Name, TimeSpan Budget, params IReadOnlyList<J
     /// <summary>Whether it needs nothing but processors, and has no deadline to meet.</summary>
     public bool IsBackground { get; init; }
 
-    public Lane Lane => Jobs.Any(job => job.Kernel != Kernel.Host) ? Lane.Guest : IsBackground ? Lane.Background : Lane.Host;
+    public Lane Lane => Jobs.Min(PriorityOf);
 
     public Needs Needs => Jobs.Aggregate(Needs.None, (all, job) => all | job.Needs);
+
+    /// <summary>Only a guest gets a guest's priority. With it, the many processes of a lab on the host would starve the other parts.</summary>
+    public Lane PriorityOf(Job job) => job.Kernel != Kernel.Host ? Lane.Guest : IsBackground ? Lane.Background : Lane.Host;
 }

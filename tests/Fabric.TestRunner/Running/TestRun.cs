@@ -74,7 +74,7 @@ internal sealed class TestRun(Checkout checkout, bool isFull, TextWriter output)
         foreach (var (index, job) in part.Jobs.Index())
         {
             var name = part.Jobs.Count == 1 ? part.Name : $"{part.Name}.{index + 1}";
-            tests.AddRange(await kernels[index] is { } instead ? [instead] : await runner.RunAsync(name, job, part.Lane, cancellationToken));
+            tests.AddRange(await kernels[index] is { } instead ? [instead] : await runner.RunAsync(name, job, part.PriorityOf(job), cancellationToken));
         }
         return tests;
     }
