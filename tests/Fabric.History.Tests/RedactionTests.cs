@@ -26,12 +26,34 @@ public sealed class RedactionTests
     [InlineData("its MAC is {0}: changed", "0a:58:0a:f4:01:0b")]
     [InlineData("the VTEP is {0}.", "fd00:90:7::2")]
     [InlineData("pods {0}.", "10.244.2.0/24")]
+    [InlineData("{0}:8080", "fd00:90:7:1:2:3:4:5")]
+    [InlineData("1:2:{0}", "172.30.7.2")]
     public void An_address_gets_the_same_pseudonym_in_any_context(string context, string address)
     {
         var pseudonym = _redaction.Redact(address);
 
         Assert.NotEqual(address, pseudonym);
         Assert.Equal(context.Replace("{0}", pseudonym, StringComparison.Ordinal), _redaction.Redact(context.Replace("{0}", address, StringComparison.Ordinal)));
+    }
+
+    [Fact]
+    public void An_IPv4_mapped_address_gets_the_pseudonym_of_its_IPv4_address() =>
+        Assert.EndsWith(_redaction.Redact("172.30.7.2"), _redaction.Redact("::ffff:172.30.7.2"), StringComparison.Ordinal);
+
+    [Theory]
+    [InlineData("/user/entities/port:{0}:eth0")]
+    [InlineData("{0}:1:2")]
+    [InlineData("1:2:{0}")]
+    [InlineData("containerd://{0}")]
+    [InlineData("port/{0}/eth0")]
+    public void A_container_id_gets_the_same_pseudonym_in_any_context(string context)
+    {
+        const string Id = "3e499e752620c6a90ed59a200a18132411045ba50ea06c76673ecd53298e5151";
+
+        var redacted = _redaction.Redact(context.Replace("{0}", Id, StringComparison.Ordinal));
+
+        Assert.DoesNotContain(Id, redacted, StringComparison.Ordinal);
+        Assert.Contains(_redaction.Redact(Id), redacted, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -146,6 +168,9 @@ public sealed class RedactionTests
     [Theory]
     [InlineData("the bridge br-fabric is in sync with Open vSwitch again: 3 ports, OFPFMFC_TABLE_FULL after 12ms")]
     [InlineData("2026-05-04T03:02:01.250Z")]
+    [InlineData("at 03:02:01.250")]
+    [InlineData("0.1.0+3a767e7efb43")]
+    [InlineData("chain drop-fab4e672d74f06e device fab4e672d74f06e")]
     [InlineData("set_field:0x1/0x1f->reg0,goto_table:20")]
     [InlineData("set_field:0a:fa:b0:00:00:01->eth_src")]
     [InlineData("dl_dst=00:00:00:00:00:00/01:00:00:00:00:00")]

@@ -21,7 +21,7 @@ internal sealed class NodeCollector(string journal, string adminSocket, string o
 
     public async Task CollectAsync(SupportBundle bundle, DateTimeOffset since, CancellationToken cancellationToken)
     {
-        var (folder, bridge) = (bundle.FolderOf(Environment.MachineName), "br-fabric");
+        var (folder, bridge) = (bundle.FolderOf(await FindNodeNameAsync(cancellationToken) ?? Environment.MachineName), "br-fabric");
         var missing = new List<string>();
         await TryAsync(SupportBundle.JournalFile, async file =>
         {
@@ -73,6 +73,20 @@ internal sealed class NodeCollector(string journal, string adminSocket, string o
                 missing.Add($"{name}: {e.Message.ReplaceLineEndings(" ")}");
                 bundle.ReportMissing(name, e.Message);
             }
+        }
+    }
+
+    /// <returns>Null if the journal can't be read. Collecting the journal reports why.</returns>
+    private async Task<string?> FindNodeNameAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            await using var history = await NodeHistory.OpenAsync(journal, cancellationToken);
+            return (await history.StateAtAsync((EventBound?)null, cancellationToken)).State.Agent?.Node.Value;
+        }
+        catch (Exception e) when (e is HistoryException or JournalException)
+        {
+            return null;
         }
     }
 

@@ -51,10 +51,12 @@ public sealed class Pseudonyms(byte[] key)
                 ? address
                 : IpAddress.V4((uint)Scramble(address, 8, 24));
         }
-        // An EUI-64 link-local address is rebuilt from the pseudonym of its MAC address. :: and multicast are not sensitive.
+        // An EUI-64 link-local address is rebuilt from the pseudonym of its MAC address, and an IPv4-mapped one from that of its IPv4
+        // address. :: and multicast are not sensitive.
         return (ulong)(bits >> 64) switch
         {
             0xFE80_0000_0000_0000 when ((ulong)bits >> 24 & 0xFFFF) == 0xFFFE => MapMac(MacOf((ulong)bits)).LinkLocal(),
+            0 when bits >> 32 == 0xFFFF => IpAddress.V6(bits >> 32 << 32 | MapAddress(IpAddress.V4((uint)bits)).Bits),
             0 => address,
             var high when high >> 54 == 0xFE80 >> 6 || high >> 56 == 0xFF => address,
             _ => IpAddress.V6(Scramble(address, 16, 64)),

@@ -18,6 +18,9 @@ public sealed partial class Redaction(Pseudonyms pseudonyms) : IJournalRewriter
 {
     private const string CausePrefix = "cause: ", GenericKind = "name";
 
+    /// <summary>The number of digits between two colons of an IPv6 address.</summary>
+    private const int MaxGroupLength = 4;
+
     private readonly Dictionary<string, string> _replacements = new(StringComparer.Ordinal);
     private readonly Dictionary<long, long> _textIds = [];
     private readonly Dictionary<long, long> _causeIds = [];
@@ -143,7 +146,7 @@ public sealed partial class Redaction(Pseudonyms pseudonyms) : IJournalRewriter
         if (match.Groups["mac"].Success && MacAddress.TryParse(token, null, out var mac))
             return pseudonyms.MapMac(mac).ToString();
         if (match.Groups["ip"].Success)
-            return RedactAddress(token);
+            return RedactAddress(token, replace);
         if (replace == Replace.Nothing)
             return token;
         if (match.Groups["id"].Success)
@@ -158,14 +161,28 @@ public sealed partial class Redaction(Pseudonyms pseudonyms) : IJournalRewriter
         $"{pseudonyms.MapAddress(IpAddress.V4(uint.Parse(match.Value, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture))).Bits:x}";
 
     /// <summary>Redacts ADDRESS or ADDRESS/PREFIX. If a CIDR has no host bits set, neither has its pseudonym.</summary>
-    private string RedactAddress(string token)
+    private string RedactAddress(string token, Replace replace)
     {
         var end = token.IndexOf('/') is > 0 and var slash ? slash : token.Length;
-        // In a sentence, punctuation may follow an IPv6 address.
         if (!IpAddress.TryParse(token.AsSpan(0, end), null, out var address))
-            return token is [_, .., ':' or '.'] ? RedactAddress(token[..^1]) + token[^1] : token;
+            return RedactLookalike(token, replace);
         var redacted = pseudonyms.MapAddress(address);
         return Cidr.TryParse(token, null, out var cidr) ? $"{new Cidr(redacted, cidr.PrefixLength)}" : $"{redacted}{token[end..]}";
+    }
+
+    /// <summary>Redacts text that has only the characters of an address, such as a time. It may contain an address or an id.</summary>
+    private string RedactLookalike(string token, Replace replace)
+    {
+        // In a sentence, punctuation may follow an IPv6 address.
+        if (token is [_, .., ':' or '.'])
+            return RedactAddress(token[..^1], replace) + token[^1];
+        var lastColon = token.LastIndexOf(':');
+        if (lastColon < 0)
+            return token;
+        // An IPv6 address and a port, without brackets.
+        if (IpAddress.TryParse(token.AsSpan(0, lastColon), null, out var address))
+            return $"{pseudonyms.MapAddress(address)}:{RedactText(token[(lastColon + 1)..], replace)}";
+        return string.Join(':', token.Split(':').Select(part => part.Length > MaxGroupLength ? RedactText(part, replace) : part));
     }
 
     /// <summary>Matches the VTEP in an OpenFlow learn action, which is printed as a hexadecimal number.</summary>
@@ -179,12 +196,13 @@ public sealed partial class Redaction(Pseudonyms pseudonyms) : IJournalRewriter
     private static partial Regex CookieText();
 
     // An address may follow a word and a colon (set_field:), and precede a port.
-    // A run of 12 or more hexadecimal digits is an id anywhere. Shorter ids are known from the streams' names.
+    // A run of 12 or more hexadecimal digits is an id, except a version's commit and the name of a pod's host interface, which journals keep.
+    // Shorter ids are known from the streams' names.
     [GeneratedRegex("""
         (?:(?<![0-9a-fA-F:])|(?<=[g-zG-Z_][A-Za-z]*:))(?<mac>([0-9a-f]{2}:){5}[0-9a-f]{2})(?!:?[0-9a-fA-F])
         |(?<![0-9.])(?<ip>[0-9]+\.[0-9]+\.[0-9]+\.[0-9]+(/[0-9]+(?![0-9]|\.[0-9]))?)
-        |(?:(?<![0-9a-fA-F:.])|(?<=[g-zG-Z_][A-Za-z]*:))(?<ip>[0-9a-f]*:[0-9a-f]*:[0-9a-f:.]*(/[0-9]+)?)(?![0-9a-fA-F:])
-        |(?<id>(?<![0-9A-Za-z])[0-9a-f]{12,}(?![0-9A-Za-z]))
+        |(?:(?<![0-9a-fA-F:.])|(?<=[g-zG-Z_][A-Za-z]*:))(?<ip>[0-9a-f]{0,4}:[0-9a-f]{0,4}:[0-9a-f:.]*(/[0-9]+)?)(?![0-9a-fA-F:])
+        |(?<id>(?<![0-9A-Za-z]|[0-9]\.[0-9]+\+)(?!fab[0-9a-f]{12}\b)[0-9a-f]{12,}(?![0-9A-Za-z]))
         |(?<name>[0-9\p{L}][0-9\p{L}.-]*)
         """, RegexOptions.IgnorePatternWhitespace | RegexOptions.ExplicitCapture)]
     private static partial Regex Token();
