@@ -1,3 +1,4 @@
+using System.Formats.Tar;
 using System.IO.Compression;
 using System.Text;
 using System.Text.Json;
@@ -217,6 +218,43 @@ public sealed class JournalBundleTests
         refused = await Assert.ThrowsAsync<HistoryException>(() => JournalBundle.UnpackAsync(sample.Path, folder, s_none));
         Assert.Contains($"{others} already exists", refused.Message, StringComparison.Ordinal);
         Assert.Equal("of another node", await File.ReadAllTextAsync(others));
+    }
+
+    [Theory]
+    [InlineData(10)]
+    [InlineData(50)]
+    [InlineData(95)]
+    public async Task A_truncated_bundle_is_rejected_and_leaves_no_files(int percent)
+    {
+        await using var sample = await SampleJournal.MakeAsync();
+        await WriteServicesAsync(sample);
+        var (bundle, folder) = (sample.FileBeside("truncated.gz"), sample.FileBeside("imported"));
+        await using (var history = await NodeHistory.OpenAsync(sample.Path, s_none))
+            await JournalBundle.ExportAsync(history, bundle, null, null, null, s_none);
+        var bytes = await File.ReadAllBytesAsync(bundle);
+        await File.WriteAllBytesAsync(bundle, bytes[..(bytes.Length * percent / 100)]);
+
+        var refused = await Assert.ThrowsAsync<HistoryException>(() => JournalBundle.UnpackAsync(bundle, folder, s_none));
+
+        Assert.StartsWith($"{bundle} is not a bundle, or is incomplete", refused.Message, StringComparison.Ordinal);
+        Assert.Empty(Directory.GetFiles(folder));
+    }
+
+    [Fact]
+    public async Task A_support_bundle_is_recognized_where_a_journal_or_its_export_is_expected()
+    {
+        await using var sample = await SampleJournal.MakeAsync();
+        var (bundle, folder) = (sample.FileBeside("support.tar.gz"), Directory.CreateDirectory(sample.FileBeside("support")).FullName);
+        await using (var gzip = new GZipStream(File.Create(bundle), CompressionLevel.Fastest))
+            await TarFile.CreateFromDirectoryAsync(folder, gzip, includeBaseDirectory: true);
+
+        HistoryException[] refusals =
+        [
+            await Assert.ThrowsAsync<HistoryException>(() => NodeHistory.OpenAsync(bundle, s_none)),
+            await Assert.ThrowsAsync<HistoryException>(() => JournalBundle.UnpackAsync(bundle, folder, s_none)),
+        ];
+
+        Assert.All(refusals, refusal => Assert.StartsWith($"{bundle} is a support bundle", refusal.Message, StringComparison.Ordinal));
     }
 
     /// <summary>Writes a Service that has two endpoints and then loses the remote one.</summary>

@@ -90,8 +90,7 @@ internal sealed partial class JournalCommand
     private static FileLock? TryLock(string path, out string lockError)
     {
         lockError = "";
-        if (!File.Exists(path))
-            throw new HistoryException($"there is no journal at {path}; name one with --journal");
+        BundleFormat.RequireJournal(path);
         try
         {
             return FileLock.Acquire(Path.GetDirectoryName(path)!);

@@ -54,8 +54,7 @@ internal sealed partial class JournalCommand(CommonOptions common, Action<Comman
             // Checking a downloaded copy would not detect damage in the original file.
             HistoryOptions.RequireLocalNode(parsed);
             var path = await _history.FindOneAsync(parsed, cancellationToken);
-            if (!File.Exists(path))
-                throw new HistoryException($"there is no journal at {path}; name one with --journal");
+            BundleFormat.RequireJournal(path);
             var (events, findings) = JournalCheck.Run(path, cancellationToken);
             await ResultPrinter.WriteAsync(common, parsed, new JournalCheckResult(path, findings.IsEmpty, events, findings),
                 () => DiagnosticsJson.Default.JournalCheckResult, JournalView.WriteCheckResult);

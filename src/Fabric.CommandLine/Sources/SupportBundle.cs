@@ -74,24 +74,6 @@ public sealed class SupportBundle : IDisposable
 
     public void Dispose() => _temporary.Delete(recursive: true);
 
-    /// <summary>Whether the file is a gzipped tar. A journal's bundle is gzipped too, but holds an SQLite file.</summary>
-    public static bool IsSupportBundle(string path)
-    {
-        // The magic of the POSIX and GNU formats (tar(5)).
-        const int MagicOffset = 257;
-        try
-        {
-            using var gzip = new GZipStream(File.OpenRead(path), CompressionMode.Decompress);
-            var header = new byte[MagicOffset + 5];
-            gzip.ReadExactly(header);
-            return header.AsSpan(MagicOffset).SequenceEqual("ustar"u8);
-        }
-        catch (Exception e) when (e is IOException or InvalidDataException or UnauthorizedAccessException)
-        {
-            return false;
-        }
-    }
-
     /// <summary>Extracts nodes' files. To prevent path traversal, only an entry's base name is used, and links are ignored.</summary>
     /// <param name="folderFor">Maps a node and a file name to the target folder; a null result skips the file.</param>
     /// <exception cref="HistoryException">The archive is damaged.</exception>

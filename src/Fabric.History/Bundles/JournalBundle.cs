@@ -17,23 +17,6 @@ public static class JournalBundle
     /// <summary>The extension of a bundle's default name.</summary>
     public const string Extension = ".fabric-journal.gz";
 
-    /// <summary>Checks for the gzip magic number (RFC 1952, section 2.3.1), which bundles have and journals never do.</summary>
-    public static bool IsBundle(string path)
-    {
-        if (SqliteConnection.IsOpen(path))
-            return false;
-        try
-        {
-            using var file = File.OpenRead(path);
-            return file.ReadByte() == 0x1f && file.ReadByte() == 0x8b;
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            // The caller opens the file as a journal next, and reports the error then.
-            return false;
-        }
-    }
-
     /// <summary>Writes a range of a journal and the state at its beginning, also while an agent uses the journal.</summary>
     /// <param name="since">If null or before the journal's first event, the export starts at that event.</param>
     /// <param name="until">Null: up to now.</param>
@@ -86,6 +69,7 @@ public static class JournalBundle
     /// <exception cref="HistoryException">The file is not a bundle, or the folder already contains a journal.</exception>
     public static async Task<string> UnpackAsync(string bundle, string folder, CancellationToken cancellationToken)
     {
+        BundleFormat.RejectSupportBundle(bundle);
         var path = Path.Combine(folder, "journal.db");
         string[] files = [path, .. FeatureJournal.All.Select(journal => journal.SiblingPath(path))];
         if (files.FirstOrDefault(File.Exists) is { } existing)
@@ -101,8 +85,8 @@ public static class JournalBundle
         }
         catch (InvalidDataException e)
         {
-            File.Delete(path);
-            throw new HistoryException($"{bundle} is not a bundle, or is incomplete: {e.Message}", e);
+            Array.ForEach(files, File.Delete);
+            throw new HistoryException($"{bundle} is not a bundle, or is incomplete: copy it again, or write one with fabric journal export", e);
         }
         catch
         {
@@ -172,16 +156,20 @@ public static class JournalBundle
 
     /// <summary>Moves the data after a SQLite database's last page into another file.</summary>
     /// <returns>False if there is no such data.</returns>
+    /// <exception cref="InvalidDataException">The file does not begin with a whole database. GZipStream does not report a truncated stream.</exception>
     private static async Task<bool> SplitTailAsync(string path, string rest, CancellationToken cancellationToken)
     {
         await using var unpacked = new FileStream(path, FileMode.Open);
         // The header has the page size and the page count (SQLite file format, 1.3).
         var header = new byte[32];
-        if (await unpacked.ReadAtLeastAsync(header, header.Length, throwOnEndOfStream: false, cancellationToken) < header.Length)
-            return false;
+        if (await unpacked.ReadAtLeastAsync(header, header.Length, throwOnEndOfStream: false, cancellationToken) < header.Length
+            || !header.AsSpan().StartsWith("SQLite format 3\0"u8))
+            throw new InvalidDataException();
         var pageSize = BinaryPrimitives.ReadUInt16BigEndian(header.AsSpan(16)) is var size && size == 1 ? 1 << 16 : size;
         var end = pageSize * (long)BinaryPrimitives.ReadUInt32BigEndian(header.AsSpan(28));
-        if (end == 0 || end >= unpacked.Length)
+        if (end > unpacked.Length)
+            throw new InvalidDataException();
+        if (end == 0 || end == unpacked.Length)
             return false;
         unpacked.Position = end;
         await using (var to = new FileStream(rest, FileMode.Create))

@@ -49,10 +49,7 @@ public sealed partial class NodeHistory : IAsyncDisposable
     /// <param name="snapshotId">The persistence id of the state snapshots.</param>
     internal static async Task<NodeHistory> OpenAsync(string path, EventCatalog events, PersistenceId snapshotId, CancellationToken cancellationToken)
     {
-        if (!File.Exists(path))
-            throw new HistoryException($"there is no journal at {path}; name one with --journal");
-        if (JournalBundle.IsBundle(path))
-            throw new HistoryException($"{path} is an exported bundle; fabric journal import {path} DIR unpacks it to DIR/journal.db");
+        BundleFormat.RequireJournal(path);
         var journal = SqliteNodeJournal.OpenReadOnly(path);
         try
         {

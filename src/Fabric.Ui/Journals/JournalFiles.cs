@@ -43,10 +43,10 @@ internal sealed class JournalFiles : IJournalProvider
 
     private async Task<IEnumerable<(string Path, string Input)>> UnpackAsync(string input, int index, CancellationToken cancellationToken)
     {
-        if (!JournalBundle.IsBundle(input))
+        if (!BundleFormat.IsBundle(input))
             return [(input, input)];
         var folder = Path.Combine(_folder.Value.FullName, $"{index}");
-        var paths = await Task.Run(async () => SupportBundle.IsSupportBundle(input)
+        var paths = await Task.Run(async () => BundleFormat.IsSupportBundle(input)
             ? await SupportBundle.UnpackJournalsAsync(input, folder, cancellationToken)
             : [await JournalBundle.UnpackAsync(input, folder, cancellationToken)], cancellationToken);
         return paths.Select(path => (path, input));

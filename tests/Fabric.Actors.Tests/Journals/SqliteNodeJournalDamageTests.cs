@@ -81,7 +81,7 @@ public sealed class SqliteNodeJournalDamageTests : IDisposable
     {
         using (var other = SqliteConnection.Open(_directory.File, _directory.File, 0x6, TimeSpan.Zero))
             other.Execute("CREATE TABLE t(x)");
-        AssertRefused("another program", () => SqliteNodeJournal.Open(_directory.File));
+        AssertRefused("an SQLite database, but not a journal", () => SqliteNodeJournal.Open(_directory.File));
     }
 
     [Fact]

@@ -131,7 +131,11 @@ internal static class JournalFile
     {
         var application = connection.Query("PRAGMA application_id");
         if (application != ApplicationId)
-            throw Damaged(connection.Path, $"it is an SQLite database of another program (application id {application})");
+        {
+            throw Damaged(connection.Path, connection.Query("PRAGMA page_count") == 0
+                ? "the file is empty"
+                : $"it is an SQLite database, but not a journal (application id {application})");
+        }
         var version = LevelOf(connection);
         if (version > FormatLevel.Newest)
         {

@@ -23,7 +23,7 @@ public sealed class OfflineTraffic : IDisposable
         {
             if (Path.GetFileName(path) == TrafficFile.Name)
                 throw new CommandException(ExitCode.Usage, $"{path} can't be read without its journal: specify the journal in the same directory instead");
-            foreach (var journal in SupportBundle.IsSupportBundle(path)
+            foreach (var journal in BundleFormat.IsSupportBundle(path)
                 ? await SupportBundle.UnpackJournalsAsync(path, Path.Combine(_unpacked.Value.FullName, $"{index}"), cancellationToken) : [path])
             {
                 await using var history = await NodeHistory.OpenAsync(journal, cancellationToken);
