@@ -189,6 +189,8 @@ public sealed class MembershipTests(MembershipLab lab) : IClassFixture<Membershi
                 async () => (await MembersAsync(lab.First)).Members.Single(m => m.NodeUid == before.NodeUid).PodCidrs.IsEmpty,
                 "the old CIDR is free", Long);
             Assert.Equal("up", (await MemberAsync(lab.First, node))!.State);
+            LabWait.Until(() => lab.First.Log.Contains($"node {node.Lab.Name} (uid {before.NodeUid}) was removed from the cluster", StringComparison.Ordinal),
+                "another node logs the removal");
             await GoneAsync(node);
         });
 

@@ -117,13 +117,13 @@ public sealed class ClusterLink(
         _participant = new ClusterParticipant(
             new GuardedClusterStore(replicas), node, local.Host, incarnation, access.RaiseIncarnation, local.PodCidrs.TryLeaveAsync,
             kubernetes, Placement, _connectivity, time, loggers)
-        { ReachableAgents = ReachableAgents, Controllers = features.Controllers };
+        { ReachableAgents = ReachableAgents, Controllers = features.Controllers, JoinDelayed = reason => local.MembershipStatus.JoinDelay = reason };
         if (_interfaces is { } interfaces)
             _participant.PublishInterfaces(interfaces);
         var upgrader = new JournalFormatUpgrader(local.Projection.Journal, time, loggers.CreateLogger<JournalFormatUpgrader>());
         _mesh = new MeshFollower(node, local.Host, local.Projection);
         _podCidrs = new PodCidrFollower(node, local.PodCidrs, onPodCidrsConfirmed, loggers.CreateLogger<PodCidrFollower>());
-        _members = new MembershipFollower(node, local.MembershipStatus, _participant, upgrader);
+        _members = new MembershipFollower(node, local.MembershipStatus, _participant, upgrader, loggers.CreateLogger<MembershipFollower>());
         _networks = new NetworksFollower(node);
         _networkMeshes = new NetworkMeshes(node, local.Host, local.Projection, _networks, context);
         _followers = [_members, _podCidrs, _mesh, _networks, .. features.Followers];

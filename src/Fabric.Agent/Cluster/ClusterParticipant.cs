@@ -33,6 +33,9 @@ public sealed class ClusterParticipant(IClusterStore store, NodeParameters node,
     /// <summary>The agents that are reachable in the Akka cluster; null without remoting.</summary>
     public ReachableAgents? ReachableAgents { get; init; }
 
+    /// <summary>Called with the reason while joining waits for another node's lease, and with null when this node has its own.</summary>
+    public Action<string?>? JoinDelayed { get; init; }
+
     public IEnumerable<SingletonControllerFactory> Controllers { get; init; } = [];
 
     public SingletonStatus? Singletons => _singletons?.Status;
@@ -110,6 +113,11 @@ public sealed class ClusterParticipant(IClusterStore store, NodeParameters node,
             Reachability = ReachableAgents,
             Renewed = () => connectivity.RecordSuccess(NodeLeaseRecord.Prefix),
             Interrupted = reason => connectivity.RecordFailure(NodeLeaseRecord.Prefix, reason),
+            Delayed = reason =>
+            {
+                _log.LogWarning("this node can't join the cluster yet: {Reason}", reason);
+                JoinDelayed?.Invoke(reason);
+            },
         };
         (_lease, _record) = (lease, null);
         if (_interfaces is { } interfaces)
@@ -122,6 +130,7 @@ public sealed class ClusterParticipant(IClusterStore store, NodeParameters node,
         {
             throw new AgentException(e.Message, e);
         }
+        JoinDelayed?.Invoke(null);
         // If another node had this name before, its lease may have had a higher incarnation.
         RaiseIncarnation(_record.Incarnation);
         if (_record.Incarnation <= _removedIncarnation)

@@ -80,7 +80,10 @@ public class StreamFollower<TState>(
                         RecordCause(applied.Envelope);
                     }
                     if (State is not null)
+                    {
+                        OnEvent(applied.Envelope.Event!, State);
                         await ApplyStateAsync(applied.State, context.Connectivity);
+                    }
                     break;
                 case ProjectionStep<TState>.CaughtUp caughtUp:
                     context.Connectivity.RecordSuccess(Id.ToString());
@@ -127,6 +130,11 @@ public class StreamFollower<TState>(
 
     /// <summary>The key, such as a node's name, under which <see cref="CauseOf"/> finds this event; null if it is never looked up.</summary>
     protected virtual string? SubjectOf(IEvent e) => null;
+
+    /// <summary>Called for each event after the follower has caught up, with the state before that event.</summary>
+    protected virtual void OnEvent(IEvent e, TState before)
+    {
+    }
 
     /// <summary>Acts on a state: the first one at the stream's end, then each later one. Then <see cref="StoreConnectivity.Changes"/> is raised.</summary>
     protected virtual Task OnStateAsync(TState state) => Task.CompletedTask;

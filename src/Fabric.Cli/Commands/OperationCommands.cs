@@ -25,7 +25,7 @@ internal sealed partial class OperationCommands(CommandTree tree)
             "Removes a dead node from the cluster and frees its pod CIDR. Make sure first that its pods are gone.",
             AdminPaths.RemoveNode,
             parsed => [("node", parsed.GetValue(_node)), ("uid", parsed.GetValue(uid)), ("force", parsed.GetValue(force) ? "true" : null)],
-            "fabric node remove node-c", "fabric node remove node-c --uid 5ad1ca3e");
+            "fabric node remove node-c", "fabric node remove node-c --uid 5ad1ca3e90b7f214");
         remove.Add(_node);
         remove.Add(uid);
         remove.Add(force);

@@ -92,6 +92,9 @@ internal static class MemberRemoval
 
     private static Decision RejectUnknownNode(State state, NodeName node, string? uid)
     {
+        var uids = state.Members.Values.Select(m => m.Ref).Concat(state.Former.Values.Select(f => f.Ref)).Where(n => n.Node == node).Select(n => n.Uid);
+        if (uid is not null && string.Join(", ", uids.Distinct()) is { Length: > 0 } known)
+            return Decision.Reject(RejectionCode.UnknownNode, $"the cluster has no node {node} with uid {uid}; give one of its uids in full: {known}");
         var memberNames = state.Members.IsEmpty ? "there is none" : Abbreviate([.. state.Members.Keys.Select(n => n.Value)]);
         return Decision.Reject(RejectionCode.UnknownNode,
             $"the cluster has no node {node}{(uid is null ? "" : $" with uid {uid}")}; its members: {memberNames}");

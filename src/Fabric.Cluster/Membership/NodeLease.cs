@@ -52,6 +52,9 @@ public sealed class NodeLease(
     /// <summary>Called with the reason after each write of unknown outcome.</summary>
     public Action<string>? Interrupted { get; init; }
 
+    /// <summary>Called with the reason when <see cref="AcquireAsync"/> begins to wait for another node's lease to expire.</summary>
+    public Action<string>? Delayed { get; init; }
+
     /// <summary>Puts the node's interfaces into the lease, which is then renewed at once.</summary>
     public void PublishInterfaces(ImmutableArray<NodeInterface> interfaces)
     {
@@ -82,13 +85,20 @@ public sealed class NodeLease(
         var watcher = new LeaseWatcher(store, NodeLeaseRecord.Prefix, time, log);
         using var watching = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var watch = watcher.RunAsync(watching.Token);
+        string? reported = null;
         try
         {
             while (true)
             {
                 var seen = watcher.Changed.Count;
                 var wait = watcher.Observer.NextExpiry();
-                if (watcher.Observer.HasSynced && FindConflict(watcher.Observer) is null)
+                var conflict = watcher.Observer.HasSynced ? FindConflict(watcher.Observer) : null;
+                if (conflict is not null && conflict.Lease.Name != reported)
+                {
+                    reported = conflict.Lease.Name;
+                    Delayed?.Invoke(DescribeDelay(conflict.Lease));
+                }
+                if (watcher.Observer.HasSynced && conflict is null)
                 {
                     if (await TryAcquireAsync(watcher.Observer, cancellationToken) is { } taken)
                         return taken;
@@ -245,6 +255,13 @@ public sealed class NodeLease(
             conflict = observed;
         }
         return conflict;
+    }
+
+    private static string DescribeDelay(Lease lease)
+    {
+        var other = NodeLeaseRecord.TryDecode(lease.Value.Span)!;
+        return $"the lease of node {other.Node} with uid {other.Uid} is still valid; this node joins when it expires, "
+            + $"within {lease.Duration.TotalSeconds:0} s";
     }
 
     private NodeLeaseException ConflictError(NodeLeaseRecord other)

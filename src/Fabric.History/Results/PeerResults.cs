@@ -13,7 +13,7 @@ public static class PeerResults
     public static MeshResult Mesh(TimestampedState snapshot, ImmutableArray<MemberView> members, IReadOnlyDictionary<NodeName, DateTimeOffset> since,
         NetworkEvent.NetworkJoined? network, Func<NodeName, string?> bfd)
     {
-        var states = members.Where(m => !m.IsFormer).ToDictionary(m => m.Node, m => EnumNames.Of(m.State));
+        var current = members.Where(m => !m.IsFormer).ToDictionary(m => m.Node);
         var bridge = snapshot.State.Bridge.Configured;
         var mesh = new MeshResult(
             snapshot.At, snapshot.Node, bridge is null ? null : EnumNames.Of(bridge.Overlay), network?.Vni ?? bridge?.Vni,
@@ -22,10 +22,17 @@ public static class PeerResults
                 .. (network is null
                     ? snapshot.State.Tunnels.Values
                     : snapshot.State.NetworkTunnels.Values.Where(t => t.Network == network.Network)).Select(t => new PeerEntry(
-                    t.Peer, t.PeerUid, t.Vteps, t.PodCidrs, states.GetValueOrDefault(t.Peer, "open"),
-                    since.TryGetValue(t.Peer, out var changed) ? changed : null, bfd(t.Peer))),
+                    t.Peer, t.PeerUid, t.Vteps, t.PodCidrs, current.TryGetValue(t.Peer, out var member) ? EnumNames.Of(member.State) : "open",
+                    LastChange(t.Peer), bfd(t.Peer))),
             ], snapshot.AsOf);
         return InstalledFeatures.Of<IMeshDetails>().Aggregate(mesh, (result, feature) => feature.AddTo(result, snapshot.State, network?.Network));
+
+        DateTimeOffset? LastChange(NodeName peer)
+        {
+            if (current.TryGetValue(peer, out var member) && member.State != MemberState.Up)
+                return member.Since;
+            return since.TryGetValue(peer, out var changed) ? changed : null;
+        }
     }
 
     /// <summary>The error text for a network that the node is not in.</summary>

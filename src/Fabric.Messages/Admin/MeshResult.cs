@@ -19,7 +19,7 @@ public sealed record MeshResult(
 /// <summary>The path to one peer.</summary>
 /// <param name="State">The peer's membership state; "open" when membership is not known.</param>
 /// <param name="Bfd">The path's BFD state: <c>up</c>, <c>down</c>, <c>init</c>, <c>admin_down</c> or <c>starting</c>; null if BFD is off.</param>
-/// <param name="Since">When the path last changed; null if that was before the journal's oldest event.</param>
+/// <param name="Since">When a peer that is not up got its state. Otherwise when the path last changed; null if that precedes the journal.</param>
 public sealed record PeerEntry(
     NodeName Peer, string PeerUid, ImmutableArray<IpAddress> Vteps, ImmutableArray<Cidr> PodCidrs, string State, DateTimeOffset? Since,
     string? Bfd = null) : ExtensibleResult;

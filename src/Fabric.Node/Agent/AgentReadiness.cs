@@ -33,8 +33,7 @@ public sealed class AgentReadiness(
             return unwritable;
         if (state.Bridge.Configured is null || state.PodCidrs.IsEmpty || membership.AssignedCidrs is { IsEmpty: true })
         {
-            return NotAvailable("this node has no pod CIDR yet"
-                + (store.Fault is { } storeFault ? $"; the cluster store: {storeFault}" : PodCidrSourceHint()));
+            return NotAvailable($"this node has no pod CIDR yet{PodCidrHint()}");
         }
         if (NeedsCidrConfirmation)
         {
@@ -67,10 +66,17 @@ public sealed class AgentReadiness(
 
     private Readiness? JournalFault() => journal.Fault is { } fault ? NotAvailable($"the journal can't be written: {fault}") : null;
 
-    private string PodCidrSourceHint() => node.Options.PodCidrSource == PodCidr.SourceFabric
-        ? "; the leader assigns it"
-        : $": it comes from spec.podCIDRs of the Node object {node.Options.NodeName}, which kube-controller-manager sets if it runs "
-            + "with --allocate-node-cidrs; without such an allocator use --pod-cidr-source fabric";
+    private string PodCidrHint()
+    {
+        if (store.Fault is { } storeFault)
+            return $"; the cluster store: {storeFault}";
+        if (membership.JoinDelay is { } delay)
+            return $": {delay}";
+        return node.Options.PodCidrSource == PodCidr.SourceFabric
+            ? "; the leader assigns it"
+            : $": it comes from spec.podCIDRs of the Node object {node.Options.NodeName}, which kube-controller-manager sets if it runs "
+                + "with --allocate-node-cidrs; without such an allocator use --pod-cidr-source fabric";
+    }
 
     private Readiness? PoolFault(NodeState state)
     {

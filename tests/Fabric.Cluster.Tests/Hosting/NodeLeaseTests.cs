@@ -9,6 +9,7 @@ public sealed class NodeLeaseTests
     private static readonly TimeSpan Duration = TimeSpan.FromSeconds(10);
 
     private readonly MemoryClusterStore _store = new();
+    private readonly List<string> _delays = [];
 
     [Fact]
     public void A_running_node_with_the_same_name_and_another_uid_keeps_its_lease() => SimulatedLoop.Run(async time =>
@@ -33,6 +34,7 @@ public sealed class NodeLeaseTests
         var record = await Lease("a", "two", time).AcquireAsync(default);
         Assert.Equal(("two", 2L), (record.Uid, record.Incarnation));
         Assert.InRange(time.Elapsed, Duration, Duration + TimeSpan.FromSeconds(1));
+        Assert.Equal("the lease of node a with uid one is still valid; this node joins when it expires, within 10 s", Assert.Single(_delays));
     });
 
     [Fact]
@@ -115,5 +117,6 @@ public sealed class NodeLeaseTests
 
     private NodeLease Lease(string name, string uid, TimeProvider time, long lastIncarnation = 0, IClusterStore? store = null) => new(store ?? _store,
         new NodeIdentity(new NodeName(name), uid, lastIncarnation, [IpAddress.Parse("192.0.2.1")], [IpAddress.Parse("192.0.2.1")], "0.1.0", 1),
-        Duration, time, NullLogger.Instance);
+        Duration, time, NullLogger.Instance)
+    { Delayed = _delays.Add };
 }

@@ -105,6 +105,7 @@ public sealed class MembershipTests
         Assert.Equal("node-up", Refused(Remove("a")).Code.ToText());
         var unknown = Refused(Remove("c"));
         Assert.Equal(("unknown-node", "the cluster has no node c; its members: a, b"), (unknown.Code.ToText(), unknown.Message));
+        Assert.Matches("^the cluster has no node a with uid 0; give one of its uids in full: [^ ,]+$", Refused(Remove("a", uid: "0")).Message);
         Assert.Equal(["MemberRemoved"], Do(Remove("a", force: true)));
         Observe(See("b", liveness: LeaseLiveness.Expired));
         Assert.Equal(["MemberRemoved"], Do(Remove("b")));
