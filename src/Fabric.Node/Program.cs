@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.CommandLine.Invocation;
 using Fabric.Agent.Features;
 using Fabric.Agent.Options;
 using Fabric.Datapath;
@@ -57,7 +58,11 @@ root.Subcommands.Add(checks.CreateCheck());
 root.Subcommands.Add(checks.CreateDryRun());
 root.Subcommands.Add(FindRuntimeCommand.Create());
 root.Subcommands.Add(UninstallCommand.Create(TimeProvider.System));
+var commandLine = root.Parse(args);
+// The help is so long that it would hide the error.
+if (commandLine.Action is ParseErrorAction parseError)
+    parseError.ShowHelp = false;
 // System.CommandLine's signal handling would kill the process after two seconds, before the agent has announced its shutdown to the cluster.
-return await root.Parse(args).InvokeAsync(new InvocationConfiguration { ProcessTerminationTimeout = null });
+return await commandLine.InvokeAsync(new InvocationConfiguration { ProcessTerminationTimeout = null });
 
 static void Warn(string message) => Console.Error.WriteLine($"fabric-node: {message}");

@@ -72,6 +72,21 @@ public sealed class HostChangesTests(HostChangesLab lab) : IClassFixture<HostCha
         Assert.Equal(before, BridgeRecorder.DumpFlows(lab.First.Ovs));
     });
 
+    [SkippableFact]
+    public Task A_deleted_port_of_a_pod_is_added_again_and_recorded() => lab.TestAsync(async () =>
+    {
+        using var pod = await lab.First.AddPodAsync();
+        using var other = await lab.First.AddPodAsync();
+
+        lab.First.Ovs.Vsctl("del-port", EndToEndNode.BridgeName, pod.HostInterface);
+
+        await LabWait.UntilAsync(async () => (await lab.First.EventsAsync()).Any(e =>
+            e.Event is PortEvent.LinkRepaired { Findings: ["its port was missing from the bridge"] }
+            && e.Envelope.Stream.Key.StartsWith(pod.ContainerId, StringComparison.Ordinal)), "the repair is recorded");
+        LabWait.Until(() => other.Pings(pod.Address), "the pods reach each other again");
+        Assert.Contains($"the missing port of {pod.ContainerId}", lab.First.Log, StringComparison.Ordinal);
+    });
+
     [SkippableTheory]
     [InlineData("ovs-vsctl del-port fabric-gw", "port fabric-gw was removed")]
     [InlineData("ovs-vsctl del-port fabric-tunnel", "port fabric-tunnel was removed")]

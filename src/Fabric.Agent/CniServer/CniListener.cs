@@ -113,8 +113,9 @@ public sealed class CniListener(
         call.Dispose();
         await connection.SendAsync(reply, cancellationToken);
         var (code, message) = CniErrorReader.Read(reply);
-        observer.Answered(call.Frame.Command, request?.Attachment, correlation, code, message, time.GetElapsedTime(started));
-        ReportPodOutcome(call, request is null ? CniArgs.Parse(call.Frame.Args, out _)?.Pod : request.Args.Pod, correlation, code, message);
+        var pod = request is null ? CniArgs.Parse(call.Frame.Args, out _)?.Pod : request.Args.Pod;
+        observer.Answered(call.Frame.Command, request?.Attachment, pod, correlation, code, message, time.GetElapsedTime(started));
+        ReportPodOutcome(call, pod, correlation, code, message);
     }
 
     private static CniError? RefusalOf(CniCall call, CniRequest request, bool hasSlot)
@@ -161,7 +162,7 @@ public delegate Task<CniResultFrame> EventLoopInvoker(Func<Task<CniResultFrame>>
 /// <summary>Receives the CNI call events that an operator should see. Any thread; must not block or throw.</summary>
 public interface ICniObserver
 {
-    void Answered(string command, AttachmentId? attachment, CorrelationId correlation, int code, string message, TimeSpan elapsed);
+    void Answered(string command, AttachmentId? attachment, PodRef? pod, CorrelationId correlation, int code, string message, TimeSpan elapsed);
 
     void PeerRefused(string reason);
 

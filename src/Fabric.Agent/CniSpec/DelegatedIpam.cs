@@ -79,12 +79,13 @@ public static class DelegatedIpam
         {
             CniExecOutcome.Exited => FormattableString.Invariant($"it exited with {exit.Status} and printed no CNI error"),
             CniExecOutcome.Signaled => FormattableString.Invariant($"signal {exit.Status} ended it"),
-            CniExecOutcome.NotFound or CniExecOutcome.NotStarted => log,
+            CniExecOutcome.NotFound => $"{log}; install it, or correct ipam.type",
+            CniExecOutcome.NotStarted => log,
             CniExecOutcome.TimedOut => "it did not end in time and was killed",
             CniExecOutcome.OutputTooLong => "it printed more than 768 KiB and was killed",
             _ => throw new UnreachableException(exit.Outcome.ToString()),
         };
-        return CniErrors.DelegateFailed(plugin, cause, request.Correlation, cause == log ? "" : log);
+        return CniErrors.DelegateFailed(plugin, cause, request.Correlation, exit.Outcome is CniExecOutcome.NotFound or CniExecOutcome.NotStarted ? "" : log);
     }
 }
 

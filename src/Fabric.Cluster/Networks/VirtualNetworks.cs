@@ -263,8 +263,8 @@ public sealed class VirtualNetworks : IReplicatedEntity<VirtualNetworks.State>
     internal static Decision Done(ImmutableArray<IEvent> events) => new Decision.Accepted(events, new Reply.Done());
 
     private static Decision RejectUnknownNetwork(State state, NetworkName network) => Decision.Reject(RejectionCode.UnknownNetwork,
-        $"there is no network '{network}'; there {(state.Networks.IsEmpty ? "is none, fabric network create makes one"
-            : $"are {string.Join(", ", state.Networks.Keys)}")}");
+        $"there is no network '{network}'; {(state.Networks.IsEmpty ? "create it with fabric network create"
+            : $"there are {string.Join(", ", state.Networks.Keys)}")}");
 
     private static Decision Delete(State state, NetworkName name)
     {

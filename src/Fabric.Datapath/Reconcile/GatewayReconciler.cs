@@ -124,7 +124,7 @@ public sealed class GatewayReconciler(IKernel kernel, NodeProjection projection,
         {
             var result = await kernel.ConfigureGatewayAsync(request, cancellationToken);
             foreach (var change in result.Changes)
-                log.LogInformation("{Change}", change);
+                log.LogInformation("configured the host's network: {Change}", change);
             ReportForeignRoutes(result.ForeignRoutes);
             Fault = null;
             return null;

@@ -1,4 +1,5 @@
 using Fabric.Datapath.Drivers;
+using Fabric.Messages;
 
 namespace Fabric.Datapath.Reconcile;
 
@@ -19,6 +20,9 @@ public interface IReconcileObserver
     void RefusalsCleared();
 
     void DriftFound(int foreign, int missing, bool repaired);
+
+    /// <summary>Called when the port of a running pod was missing from the bridge, and has been added again.</summary>
+    void PortRestored(AttachmentId attachment);
 
     /// <summary>Called when the BFD state of a tunnel to another node changes.</summary>
     void PathChanged(BfdStatus path);

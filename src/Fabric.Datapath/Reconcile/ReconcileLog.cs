@@ -29,6 +29,12 @@ internal sealed class ReconcileLog(
             Texts = [.. change.Added.Concat(change.Removed).Select(f => (f.Text.Id, f.Text.Text))],
         }, cause);
 
+    public void RecordRestoredPort(AttachmentId attachment)
+    {
+        observer.PortRestored(attachment);
+        host.Tell(Port.Id(attachment), new Port.Command.LinkRepaired(["its port was missing from the bridge"]), CorrelationId.None);
+    }
+
     /// <summary>Records groups and ports that Fabric did not create. With <c>--drift report</c> every audit finds them, so only changes count.</summary>
     public void RecordForeign(BridgeEvent.BridgeConfigured bridge, List<GroupDescription> groups, bool areRemoved, ImmutableSortedSet<string> ports)
     {

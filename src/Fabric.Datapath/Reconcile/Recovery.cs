@@ -76,7 +76,8 @@ public sealed class Recovery(NodeProjection projection, IEntityHost host, IKerne
     {
         foreach (var link in links.Where(l => !state.Ports.ContainsKey(l.Attachment)))
         {
-            log.LogWarning("link {Link} belongs to {Attachment}, which is not attached; the link is removed", link.Name, link.Attachment);
+            log.LogWarning("link {Link} is removed, because the journal has no attachment {Attachment}; if that pod still runs, recreate it",
+                link.Name, link.Attachment);
             try
             {
                 await kernel.DetachAsync(link.Attachment, link.Name, null, cancellationToken);

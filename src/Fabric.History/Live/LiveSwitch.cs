@@ -36,7 +36,7 @@ public sealed record LiveSwitch(
         }
         catch (Exception e) when (e is OvsdbException or OpenFlowException)
         {
-            throw Unavailable($"{e.Message}; check --ovs-db and --ovs-run-dir", e);
+            throw Unavailable($"{e.Message}; check that ovsdb-server and ovs-vswitchd run, and the options --ovs-db and --ovs-run-dir", e);
         }
         catch (OperationCanceledException e) when (!cancellationToken.IsCancellationRequested)
         {

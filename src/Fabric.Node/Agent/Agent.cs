@@ -188,6 +188,10 @@ public sealed partial class Agent(NodeOptions options, string version, ILoggerFa
         {
             return StateDirectory.Open(options.StateDir);
         }
+        catch (SystemCallException e) when (e.IsTransient)
+        {
+            throw new AgentException($"another agent uses --state-dir {options.StateDir}; stop it first: {e.Message}", e);
+        }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or SystemCallException)
         {
             throw new AgentException($"--state-dir {options.StateDir}: {e.Message}", e);

@@ -87,7 +87,7 @@ public sealed partial class AgentTelemetry(ILoggerFactory loggers, JournalHealth
         _entityLog.LogWarning("an event of {Stream} is {Seconds:0.0} s ahead of this node's clock; check the nodes' time synchronization",
             id, offset.TotalSeconds);
 
-    public void SwitchLost(string reason) => _switchLog.LogWarning("the connection to Open vSwitch was lost; reconnecting: {Reason}", reason);
+    public void SwitchLost(string reason) => _switchLog.LogWarning("Open vSwitch is out of sync, and the agent reconnects: {Reason}", reason);
 
     public void SwitchRecovered(int ports, int flows, TimeSpan outage)
     {
@@ -114,6 +114,9 @@ public sealed partial class AgentTelemetry(ILoggerFactory loggers, JournalHealth
         _switchLog.LogWarning("drift {Outcome}: {Foreign} foreign flows, {Missing} missing; check whether another program changes the bridge",
             repaired ? "repaired" : "found", foreign, missing);
     }
+
+    public void PortRestored(AttachmentId attachment) =>
+        _switchLog.LogWarning("the missing port of {Attachment} was added again; check whether another program changes the bridge", attachment);
 
     public void PathChanged(BfdStatus path)
     {
@@ -145,7 +148,7 @@ public sealed partial class AgentTelemetry(ILoggerFactory loggers, JournalHealth
     public void UnexpectedFailure(AttachmentId attachment, Exception failure) =>
         _cniLog.LogError(failure, "setting up or removing the interface of {Attachment} failed unexpectedly", attachment);
 
-    public void Answered(string command, AttachmentId? attachment, CorrelationId correlation, int code, string message, TimeSpan elapsed)
+    public void Answered(string command, AttachmentId? attachment, PodRef? pod, CorrelationId correlation, int code, string message, TimeSpan elapsed)
     {
         metrics?.CniAnswered(command, code, elapsed);
         if (code == 0)
@@ -160,8 +163,13 @@ public sealed partial class AgentTelemetry(ILoggerFactory loggers, JournalHealth
             if (Interlocked.Exchange(ref _lastStatus, message) != message)
                 _cniLog.LogInformation("CNI STATUS while starting: {Reason}", message);
         }
-        else
+        else if (pod is null)
             LogCniError(_cniLog, command, attachment?.ToString() ?? "-", correlation.Value, code, elapsed.TotalMilliseconds, message);
+        else
+        {
+            LogPodCniError(_cniLog, command, attachment?.ToString() ?? "-", correlation.Value, $"{pod.Namespace}/{pod.Name}", code,
+                elapsed.TotalMilliseconds, message);
+        }
     }
 
     public void PeerRefused(string reason) => _cniLog.LogWarning("a client of the CNI socket was refused: {Reason}", reason);
@@ -175,4 +183,8 @@ public sealed partial class AgentTelemetry(ILoggerFactory loggers, JournalHealth
 
     [LoggerMessage(2, LogLevel.Warning, "CNI {Command} {Attachment} [{Correlation}] error {Code} after {Milliseconds:0.0} ms: {Reason}")]
     private static partial void LogCniError(ILogger log, string command, string attachment, string correlation, int code, double milliseconds, string reason);
+
+    [LoggerMessage(3, LogLevel.Warning, "CNI {Command} {Attachment} [{Correlation}] for pod {Pod}: error {Code} after {Milliseconds:0.0} ms: {Reason}")]
+    private static partial void LogPodCniError(
+        ILogger log, string command, string attachment, string correlation, string pod, int code, double milliseconds, string reason);
 }

@@ -51,7 +51,7 @@ public sealed class CniListenerTests
         /// <summary>The answer's code, and how many descriptors of the namespace this process had when the answer had just been sent.</summary>
         public Task<(int Code, int Held)> Answer => _answer.Task;
 
-        public void Answered(string command, AttachmentId? attachment, CorrelationId correlation, int code, string message, TimeSpan elapsed) =>
+        public void Answered(string command, AttachmentId? attachment, PodRef? pod, CorrelationId correlation, int code, string message, TimeSpan elapsed) =>
             _answer.TrySetResult((code, Directory.GetFiles("/proc/self/fd").Count(fd => new FileInfo(fd).LinkTarget == link)));
 
         public void PeerRefused(string reason) => _answer.TrySetException(new InvalidOperationException(reason));

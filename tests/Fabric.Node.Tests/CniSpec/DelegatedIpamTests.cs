@@ -77,7 +77,7 @@ public sealed class DelegatedIpamTests
     [InlineData(CniExecOutcome.Exited, 2, "oops", "log", "it exited with 2 and printed no CNI error", "; log")]
     [InlineData(CniExecOutcome.Exited, 2, """{"code":"x"}""", "", "it exited with 2 and printed no CNI error", "")]
     [InlineData(CniExecOutcome.Signaled, 9, "", "", "signal 9 ended it", "")]
-    [InlineData(CniExecOutcome.NotFound, 0, "", "not found in CNI_PATH", "not found in CNI_PATH", "")]
+    [InlineData(CniExecOutcome.NotFound, 0, "", "not found in CNI_PATH", "not found in CNI_PATH; install it, or correct ipam.type", "")]
     [InlineData(CniExecOutcome.NotStarted, 8, "", "can't be started", "can't be started", "")]
     [InlineData(CniExecOutcome.TimedOut, 0, "", "", "it did not end in time and was killed", "")]
     [InlineData(CniExecOutcome.OutputTooLong, 0, "", "", "it printed more than 768 KiB and was killed", "")]

@@ -29,9 +29,9 @@ public sealed class PodEventsTests
     [Fact]
     public void An_event_suggests_commands_as_kubectl_fabric() => Run(async (events, api, time) =>
     {
-        events.Answered(Call(7, "there is no network 'blue'; there is none, fabric network create makes one; the fabric agent says so"));
+        events.Answered(Call(7, "there is no network 'blue'; create it with fabric network create; the fabric agent says so"));
         var told = await OnlyAsync(api, time, e => e.Count == 1);
-        Assert.StartsWith("there is no network 'blue'; there is none, kubectl fabric --node node-a network create makes one; the fabric agent says so; ",
+        Assert.StartsWith("there is no network 'blue'; create it with kubectl fabric --node node-a network create; the fabric agent says so; ",
             told.Message, StringComparison.Ordinal);
     });
 

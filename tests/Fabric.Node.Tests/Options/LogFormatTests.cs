@@ -17,7 +17,7 @@ public sealed class LogFormatTests
 
     [Fact]
     public void A_text_line_has_its_components_category() => Assert.EndsWith(
-        $"Z warn: Fabric.Datapath.Reconcile.Reconciler[0] the connection to Open vSwitch was lost; reconnecting: {Reason}\n", LogOutage(),
+        $"Z warn: Fabric.Datapath.Reconcile.Reconciler[0] Open vSwitch is out of sync, and the agent reconnects: {Reason}\n", LogOutage(),
         StringComparison.Ordinal);
 
     [Fact]

@@ -184,7 +184,7 @@ internal sealed class EncryptionController(NodeParameters node, NodeProjection p
             fault = e.Message;
         }
         foreach (var change in changes)
-            log.LogInformation("{Change}", change);
+            log.LogInformation("configured encryption: {Change}", change);
         if (!changes.IsEmpty)
             _changedAt = time.GetTimestamp();
         // Assume that the plan is in effect even if the next read fails: the kernel may no longer have the previous state's protection.

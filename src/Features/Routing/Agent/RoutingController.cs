@@ -97,7 +97,7 @@ internal sealed class RoutingController(NodeParameters node, NodeProjection proj
         if (before.Mode != _journal.State.Mode)
             log.LogInformation("the routing mode is {Mode} now", EnumNames.Of(_mode));
         foreach (var path in probed.Where(path => _journal.State.PathTo(path.Peer, path.PodCidr) != before.PathTo(path.Peer, path.PodCidr)))
-            log.LogInformation("{Change}", path);
+            log.LogInformation("a path to another node has changed: {Route}", path);
         return fault is null ? null : $"the paths to peers can't be journalled, so the previous ones stay in effect: {fault}";
     }
 
