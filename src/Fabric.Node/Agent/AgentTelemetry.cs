@@ -116,7 +116,8 @@ public sealed partial class AgentTelemetry(ILoggerFactory loggers, JournalHealth
     }
 
     public void PortRestored(AttachmentId attachment) =>
-        _switchLog.LogWarning("the missing port of {Attachment} was added again; check whether another program changes the bridge", attachment);
+        _switchLog.LogWarning("the missing port of {Attachment} was added again; unless Open vSwitch has lost its database, "
+            + "check whether another program changes the bridge", attachment);
 
     public void PathChanged(BfdStatus path)
     {
