@@ -84,6 +84,7 @@ public sealed class AgentRestartTests(RestartLab lab) : IClassFixture<RestartLab
         var theirs = await File.ReadAllTextAsync(Path.Combine(twin.Options["state-dir"], "node-uid"));
         Assert.Contains(mine.Trim(), twin.Log, StringComparison.Ordinal);
         Assert.Contains(theirs.Trim(), twin.Log, StringComparison.Ordinal);
+        Assert.Contains($"can't join the cluster yet: the lease of node {lab.First.Lab.Name}", twin.Log, StringComparison.Ordinal);
         using var pod = await lab.First.AddPodAsync();
     });
 
@@ -93,8 +94,19 @@ public sealed class AgentRestartTests(RestartLab lab) : IClassFixture<RestartLab
         var log = lab.First.LogFile + ".second";
         using var second = AgentProcess.Start(lab.First.Namespace, log, lab.First.Options);
         Assert.Equal(1, second.WaitForExit());
-        Assert.Contains(lab.First.Options["state-dir"], await File.ReadAllTextAsync(log), StringComparison.Ordinal);
+        Assert.Contains($"another agent uses --state-dir {lab.First.Options["state-dir"]}", await File.ReadAllTextAsync(log), StringComparison.Ordinal);
         using var pod = await lab.First.AddPodAsync();
+    });
+
+    [SkippableFact]
+    public Task A_mistyped_option_is_named_without_the_whole_help() => lab.TestAsync(async () =>
+    {
+        var log = lab.First.LogFile + ".mistyped";
+        using var agent = AgentProcess.Start(lab.First.Namespace, log, new Dictionary<string, string> { ["node-nmae"] = "a" });
+        Assert.Equal(1, agent.WaitForExit());
+        var output = await File.ReadAllTextAsync(log);
+        Assert.Contains("--node-nmae", output, StringComparison.Ordinal);
+        Assert.DoesNotContain("--underlay-address", output, StringComparison.Ordinal);
     });
 
     [SkippableTheory]

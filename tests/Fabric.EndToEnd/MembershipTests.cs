@@ -68,6 +68,9 @@ public sealed class MembershipTests(MembershipLab lab) : IClassFixture<Membershi
             // One of those may have had the singletons.
             await WaitForSingletonsAsync(lab.Nodes);
         }
+        var witness = lab.Nodes.First(n => n != holder);
+        foreach (var line in (string[])[$"node {holder.Lab.Name} is unreachable", "is the leader now", $"node {holder.Lab.Name} is reachable again"])
+            await LabWait.UntilAsync(() => Task.FromResult(witness.Log.Contains(line, StringComparison.Ordinal)), $"another node logs '{line}'", Long);
     });
 
     [SkippableFact]

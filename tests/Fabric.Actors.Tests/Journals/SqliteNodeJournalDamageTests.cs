@@ -85,6 +85,13 @@ public sealed class SqliteNodeJournalDamageTests : IDisposable
     }
 
     [Fact]
+    public void A_reader_refuses_an_empty_file()
+    {
+        File.WriteAllBytes(_directory.File, []);
+        AssertRefused("the file is empty", () => SqliteNodeJournal.OpenReadOnly(_directory.File));
+    }
+
+    [Fact]
     public async Task A_format_from_the_future_is_refused_and_named()
     {
         await Write(3);
