@@ -4,9 +4,12 @@ using static Fabric.EndToEnd.NodeAdmin;
 
 namespace Fabric.EndToEnd;
 
-/// <summary>Agents with the Kubernetes API as their store, each with a token in a file, as a pod's service account has it.</summary>
+/// <summary>Agents with the Kubernetes API as their store. The second has a token in a file, like a pod's service account.</summary>
+/// <remarks>The others have credentials that are never revoked, so that revoking the tokens cuts off one node only.</remarks>
 public sealed class TroubledApiLab() : KubernetesLab(3, isStore: true)
 {
+    private const int TokenNodeIndex = 2;
+
     /// <summary>Puts a new token where the node's agent reads it.</summary>
     public void RenewToken(EndToEndNode node) => File.WriteAllText(TokenFileOf(node), Server.IssueToken());
 
@@ -14,6 +17,8 @@ public sealed class TroubledApiLab() : KubernetesLab(3, isStore: true)
 
     protected override string KubeconfigOf(EndToEndNode node, string user)
     {
+        if (node.Lab.Index != TokenNodeIndex)
+            return base.KubeconfigOf(node, user);
         RenewToken(node);
         return Server.KubeconfigFor(user, TokenFileOf(node));
     }
@@ -82,6 +87,9 @@ public sealed class TroubledApiTests(TroubledApiLab lab) : IClassFixture<Trouble
         var networks = (await NetworksAsync(lab.First)).Networks.Where(n => n.Network.Value.StartsWith("rival-", StringComparison.Ordinal)).ToList();
         Assert.Equal(lab.Nodes.Count + 1, networks.Count);
         Assert.Equal(networks.Count, networks.Select(n => n.Vni).Distinct().Count());
+        // Otherwise it would become unreachable during the next test.
+        late.Agent!.Kill();
+        await MustOperateAsync(lab.First, $"/v1/nodes/remove?node={late.Lab.Name}&force=true");
 
         Task CreateAsync(EndToEndNode node, string number) =>
             MustOperateAsync(node, $"{AdminPaths.CreateNetwork}?network=rival-{number}&subnet=10.{number}.0.0/16");
@@ -94,8 +102,6 @@ public sealed class TroubledApiTests(TroubledApiLab lab) : IClassFixture<Trouble
         var log = new AgentComplaints([node]);
         var agent = node.Agent!.Pid;
         lab.Server.RevokeTokens();
-        foreach (var other in lab.Nodes.Where(n => n != node))
-            lab.RenewToken(other);
         try
         {
             var file = TroubledApiLab.TokenFileOf(node);
