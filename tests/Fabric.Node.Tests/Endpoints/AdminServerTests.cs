@@ -82,7 +82,7 @@ public sealed class AdminServerTests
         Assert.Equal(("", "drop", "the bridge itself"), (flows.Flows[0].Match, flows.Flows[0].Actions, flows.Flows[0].Cause));
         Assert.Equal([false, true], members.Members.Select(m => m.IsSingleton));
         var peer = Assert.Single(mesh.Peers);
-        Assert.Equal(("unreachable", SampleNode.Start.AddMilliseconds(3000)), (peer.State, peer.Since!.Value));
+        Assert.Equal(("unreachable", SampleNode.Start.AddMinutes(1)), (peer.State, peer.Since!.Value));
     }
 
     [Theory]
