@@ -9,6 +9,9 @@ public sealed class Arm64Tests : IDisposable
     private const string Emulator = "/usr/bin/qemu-aarch64-static";
     private const string Programs = "usr/lib/fabric";
 
+    /// <summary>Decompressing the package takes about 15 s of CPU time, which is too close to the default deadline.</summary>
+    private static readonly TimeSpan s_extractionDeadline = TimeSpan.FromMinutes(5);
+
     private static readonly string s_out = Path.Combine(LabCheckout.Out, "arm64");
 
     private static readonly string s_journal = Path.Combine(LabCheckout.Root, "tests", "Fabric.History.Tests", "Stored", "Journals", "0.1.0.db");
@@ -30,7 +33,7 @@ public sealed class Arm64Tests : IDisposable
         var depends = LabCommand.Run("dpkg-deb", "--field", package!, "Depends").Trim().Split(", ");
         Assert.All((string[])["libc6", "libstdc++6", "libssl3", "libnftables1"], d => Assert.Contains(d, depends));
         var installed = _folder.CreateSubdirectory("package").FullName;
-        LabCommand.Run("dpkg-deb", "--extract", package!, installed);
+        Extract("dpkg-deb", "--extract", package!, installed);
         var root = Unpack(image);
         var journal = Path.Combine(_folder.FullName, "journal.db");
         File.Copy(s_journal, journal);
@@ -56,12 +59,14 @@ public sealed class Arm64Tests : IDisposable
     {
         var layout = _folder.CreateSubdirectory("layout").FullName;
         var root = _folder.CreateSubdirectory("image").FullName;
-        LabCommand.Run("tar", "-xf", image, "-C", layout);
+        Extract("tar", "-xf", image, "-C", layout);
         Assert.Contains("\"architecture\":\"arm64\"", File.ReadAllText(Path.Combine(layout, "index.json")), StringComparison.Ordinal);
         var layer = new DirectoryInfo(Path.Combine(layout, "blobs", "sha256")).GetFiles().MaxBy(f => f.Length)!;
-        LabCommand.Run("tar", "-xzf", layer.FullName, "-C", root);
+        Extract("tar", "-xzf", layer.FullName, "-C", root);
         return root;
     }
+
+    private static void Extract(string program, params string[] arguments) => LabCommand.Run(program, arguments, null, deadline: s_extractionDeadline);
 
     /// <summary>What an ELF file is for; null: it is none (elf(5), e_machine).</summary>
     private static string? ElfMachine(string path)
