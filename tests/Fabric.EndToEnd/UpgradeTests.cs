@@ -8,6 +8,9 @@ namespace Fabric.EndToEnd;
 /// <summary>Three nodes that begin with an earlier agent.</summary>
 public abstract class EarlierAgentLab(string? program) : EndToEndLab(3, ("remoting-address", ""))
 {
+    /// <summary>The test collection that runs these labs in turn: earlier agents are JIT-compiled, and need much more CPU time to start.</summary>
+    public const string Collection = "earlier agents";
+
     protected override string? Missing => base.Missing ?? (program is null ? "no earlier agent is at hand (make test-all builds it)" : null);
 
     protected override void Prepare(EndToEndNode node) => node.Program = program;
@@ -30,6 +33,7 @@ public sealed class FinalUpgradeLab() : EarlierAgentLab(Shipped.OlderFormatAgent
 
 /// <summary>From an earlier release to this one and back: no packet is lost, no pod CIDR moves, and one node runs the singletons.</summary>
 [Trait("Tier", "all")]
+[Collection(EarlierAgentLab.Collection)]
 public sealed class UpgradeTests(UpgradeLab lab) : IClassFixture<UpgradeLab>
 {
     [SkippableFact]
@@ -38,6 +42,7 @@ public sealed class UpgradeTests(UpgradeLab lab) : IClassFixture<UpgradeLab>
 
 /// <summary>An upgrade to a new format of journals can be rolled back until it is final. After that the earlier agent refuses what it can't read.</summary>
 [Trait("Tier", "all")]
+[Collection(EarlierAgentLab.Collection)]
 public sealed class FinalUpgradeTests(FinalUpgradeLab lab) : IClassFixture<FinalUpgradeLab>
 {
     [SkippableFact]
