@@ -8,7 +8,7 @@ using AkkaCluster = Akka.Cluster.Cluster;
 namespace Fabric.Remoting;
 
 /// <summary>Carries out <see cref="ClusterFormation"/> for one actor system: it joins the seed nodes in the store, or founds a cluster.</summary>
-/// <param name="joinsFirstSlot">See <see cref="IncarnationEnd.JoinsFirstSlot"/>.</param>
+/// <param name="joinsFirstSlot">Whether the only seed node is the member with the lowest slot (membership lease), as after a split brain.</param>
 internal sealed class ClusterJoiner(ClusterContext context, AkkaCluster cluster, RejoinGate gate, bool joinsFirstSlot)
 {
     /// <summary>Joining takes seconds. Akka alone would wait forever for seed nodes that are gone.</summary>
@@ -35,11 +35,11 @@ internal sealed class ClusterJoiner(ClusterContext context, AkkaCluster cluster,
         switch (ClusterFormation.Decide(snapshot, context.Options.Node, Epoch, joinsFirstSlot))
         {
             case ClusterFormation.Step.Leave leave:
-                return $"cluster {leave.Epoch} has replaced cluster {Epoch}: this agent joins the new cluster";
+                return $"a new Akka cluster with epoch {leave.Epoch} has replaced the one with epoch {Epoch}: this agent joins the new cluster";
             // Once the old cluster has welcomed a system, Akka ignores further requests to join.
             case ClusterFormation.Step.Join join when _join is not null && _join.Epoch != join.Epoch:
             case ClusterFormation.Step.FoundCluster when _join is not null:
-                return $"cluster {_join.Epoch} ended before this agent finished joining it";
+                return $"the Akka cluster with epoch {_join.Epoch} ended before this agent finished joining it";
             case ClusterFormation.Step.Join join
                 when _foundedEpoch == 0 && (_join is null ? gate.MayJoin(snapshot) : !join.SeedNodes.SequenceEqual(_join.SeedNodes)):
                 gate.Open();
@@ -56,7 +56,7 @@ internal sealed class ClusterJoiner(ClusterContext context, AkkaCluster cluster,
             return null;
         context.Observations.Suspects.Add(
             snapshot.Slots.Where(s => s.Record?.Address is { } seed && _join.SeedNodes.Contains(seed)).Select(s => s.Record!.Node));
-        return $"no seed node of cluster {_join.Epoch} has answered: this agent tries again";
+        return $"no seed node of the Akka cluster with epoch {_join.Epoch} has answered: this agent tries again";
     }
 
     private async Task TryFoundClusterAsync(ClusterSnapshot snapshot, long epoch, CancellationToken cancellationToken)

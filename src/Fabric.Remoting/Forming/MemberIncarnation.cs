@@ -48,11 +48,14 @@ internal sealed class MemberIncarnation(ClusterContext context, ClusterSystem sy
     private async Task<IncarnationEnd?> StepAsync(ClusterSnapshot snapshot, CancellationToken cancellationToken)
     {
         if (context.Slots.ShouldPromote(snapshot, slot.Number, _options.Node))
-            return new IncarnationEnd("a control member's slot is free: this agent takes it") { NeedsOtherSlot = true };
+            return new IncarnationEnd("this agent takes a vacant slot among the members that may become the leader") { NeedsOtherSlot = true };
         if (await joiner.StepAsync(snapshot, cancellationToken) is { } reason)
             return new IncarnationEnd(reason);
         if (IsSplitBrain(snapshot))
-            return new IncarnationEnd($"cluster {joiner.Epoch} has split: this agent joins the part with the first member slot") { JoinsFirstSlot = true };
+        {
+            var split = $"the Akka cluster with epoch {joiner.Epoch} has split: this agent joins the part with the lowest member slot";
+            return new IncarnationEnd(split) { JoinsFirstSlot = true };
+        }
         // If the slot's record was deleted or rolled back, switch to the short lease, so that it is rewritten promptly.
         var isStored = snapshot.Slots.Any(s => s.Number == slot.Number && s.Record?.Uid == slot.Record.Uid);
         slot.Record = slot.Record with
