@@ -10,6 +10,7 @@ using Fabric.Node.Checks;
 using Fabric.Node.Install;
 
 AgentFeatures.Install();
+// Fail before anything is changed if the core and the features reserve the same flow table, priority, bit or mark.
 ReservationCheck.Verify(AgentFeature.AllReservations);
 
 var config = new Option<string?>("--config")

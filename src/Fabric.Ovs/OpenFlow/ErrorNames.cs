@@ -4,8 +4,8 @@ using System.Globalization;
 namespace Fabric.Ovs.OpenFlow;
 
 /// <summary>
-/// Names of error types and codes (OpenFlow 1.5.1, 7.5.4; the experimenter codes of Open vSwitch are listed in
-/// ovs-ofctl's own error names).
+/// Names of error types and codes (OpenFlow 1.5.1, 7.5.4; the experimenter codes of Open vSwitch have the names that
+/// ovs-ofctl prints).
 /// </summary>
 internal static class ErrorNames
 {

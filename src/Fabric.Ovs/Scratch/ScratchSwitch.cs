@@ -17,7 +17,7 @@ namespace Fabric.Ovs.Scratch;
 /// </remarks>
 public sealed class ScratchSwitch : IAsyncDisposable
 {
-    // sun_path (unix(7)) holds 108 bytes including the NUL. A bridge's socket has the longest file name here.
+    // sun_path (unix(7)) holds 108 bytes including the NUL. The longest path here is FOLDER/BRIDGE.mgmt, with a bridge name of 15 bytes.
     private const int MaxFolderBytes = 107 - 1 - 15 - 5;
 
     // A special name, so that Stop never mistakes the host's Open vSwitch for a scratch switch.

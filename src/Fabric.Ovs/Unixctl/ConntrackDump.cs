@@ -144,7 +144,8 @@ public static class ConntrackDump
         var reply = Extract(details, "state_reply=", ",");
         if (reply is not "TIME_WAIT")
             return reply switch { "" => TcpHandshake.Unknown, "CLOSED" => TcpHandshake.Pending, _ => TcpHandshake.Accepted };
-        // Any reset leads to this state. After a SYN-ACK, both directions have window scaling or neither has.
+        // Any reset leads to TIME_WAIT, so the state does not tell a refused SYN from a connection that ended later. The flags do: after a SYN-ACK, both
+        // directions have window scaling or neither has. So scaling in the original direction alone means that no SYN-ACK came.
         if (Extract(details, "flags_reply=", ",").Contains("WINDOW_SCALE", StringComparison.Ordinal))
             return TcpHandshake.Accepted;
         return Extract(details, "flags_orig=", ",").Contains("WINDOW_SCALE", StringComparison.Ordinal) ? TcpHandshake.Reset : TcpHandshake.Unknown;

@@ -9,6 +9,7 @@ namespace Fabric.Remoting;
 /// </summary>
 internal sealed class ClientMode(ClusterContext context)
 {
+    /// <summary>Each lease's renewal count, and when it was first seen. A lease counts as expired if its count stays the same for its duration.</summary>
     private FrozenDictionary<string, (long Count, long SeenAt)> _renewals = FrozenDictionary<string, (long, long)>.Empty;
 
     /// <summary>Returns when the agent has taken a slot, or its actor system has terminated.</summary>

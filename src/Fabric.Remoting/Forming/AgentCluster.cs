@@ -39,7 +39,7 @@ public sealed class AgentCluster(AgentClusterOptions options, IClusterStore stor
     /// <remarks>A member excludes unreachable members before they are downed. A client reads the candidates from the store.</remarks>
     public ImmutableArray<string> LeaderCandidates => Status.IsUp ? _context.Observations.LeaderCandidates : Status.ControlNodes;
 
-    /// <summary>Whether the other agents reach this one. An isolated member finds most of them unreachable.</summary>
+    /// <summary>Whether this agent is a connected client, or a member that no other reports as unreachable and that reaches a majority.</summary>
     public bool IsReachable => IsConnectedClient || Status.IsUp
         && Members.Any(m => m.Node == options.Node && m.IsReachable) && Members.Count(m => !m.IsUnreachableFrom(options.Node)) * 2 > Members.Length;
 

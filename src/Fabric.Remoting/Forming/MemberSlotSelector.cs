@@ -33,7 +33,7 @@ internal sealed record MemberSlotSelector(int Slots, int MaxControlSlots)
     /// Whether a member may use a long, rarely renewed lease. Every member watches all slots, so renewal traffic grows quadratically. While the cluster has a
     /// live control member, only control members need short leases to show that it is alive.
     /// </summary>
-    /// <param name="epoch">The epoch of the cluster in which the member is up; 0 if there is none.</param>
+    /// <param name="epoch">The generation number of the Akka cluster in which the member is up; 0 if there is none.</param>
     public bool MayUseLongLease(ClusterSnapshot snapshot, int slot, long epoch) =>
         !IsControl(slot) && epoch > 0 && snapshot.Slots.Any(s => s.IsAlive && IsControl(s.Number) && s.Record?.Epoch == epoch);
 

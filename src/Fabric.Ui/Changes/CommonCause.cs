@@ -31,7 +31,7 @@ public sealed record CommonCause(CauseEntry? Cause, ImmutableArray<(ImmutableArr
     public bool Matches(string[] words) => words.All(w => ContainsWord(Cause?.Text, w) || NodeGroups.Any(n => n.Nodes.Any(node => ContainsWord(node.Value, w))
         || n.Changes.Any(c => ContainsWord(c.Name, w) || ContainsWord(c.Text, w) || ContainsWord(c.Kind, w))));
 
-    /// <summary>The grouping key. Cluster events have the same text on all nodes, and are grouped by it. Each port's events stay separate.</summary>
+    /// <summary>The grouping key. Cluster events have the same text on all nodes, and are grouped by it. Each pod interface is its own group.</summary>
     private static (string?, string?, string?) KeyOf(CauseEntry? cause) => cause is null ? default
         : (cause.Text, cause.ObjectRef?.ToString(), cause.Entity.Kind == Port.PersistenceKind ? cause.Entity.Value : cause.Entity.Kind);
 

@@ -11,7 +11,7 @@ namespace Fabric.Ui.Journals;
 /// <param name="topology">Null if the journal is too damaged to be indexed.</param>
 internal sealed class NodeIndex(NodeJournal journal, NodeTopology? topology)
 {
-    /// <summary>The step of the cache warm-up, in events. Few pods are both created and deleted within one step.</summary>
+    /// <summary>The number of events between two warm-up queries. A pod is cached if it exists at one of them, and few pods live shorter.</summary>
     private const int WarmUpStep = 500;
 
     private readonly SemaphoreSlim _lock = new(1);

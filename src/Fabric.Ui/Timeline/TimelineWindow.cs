@@ -26,7 +26,10 @@ internal sealed class TimelineWindow
 
     public static string SpanOf(ViewState state) => Spans.Any(s => s.Name == state[SpanParameter]) ? state[SpanParameter]! : Spans[0].Name;
 
-    /// <summary>Moves the window only if the selected time is outside it, so that it stays fixed while the user drags.</summary>
+    /// <summary>
+    /// Shows the newest events if the selected time is near them. Otherwise the window moves only if its length has changed or the selected time is
+    /// outside it, so that it stays fixed while the user drags.
+    /// </summary>
     public void Update(TimelineReader.TimelineData data, ViewState state)
     {
         var length = Spans.Single(s => s.Name == SpanOf(state)).Length;

@@ -37,7 +37,7 @@ public sealed record TrafficGraph(ImmutableArray<TrafficEdge> Edges, int Omitted
     /// <param name="isCollapsed">Whether to group by namespace. If null, it does so only for many workloads in several namespaces.</param>
     public static TrafficGraph Of(ImmutableArray<TrafficRecord> records, bool? isCollapsed)
     {
-        // Omit kubelet probes, which would connect every node to every workload.
+        // Omit a node's direct connections to its own pods. They are mostly kubelet probes, and would link the nodes' box to every workload.
         var shown = records.Where(r => r.Flow is not { Source.Kind: TrafficEndKind.Node, Service: null } || r.Flow.Source.Node != r.Flow.Target.Node).ToArray();
         var hasFewExternal = shown.SelectMany(r => new[] { r.Flow.Source, r.Flow.Target }).Where(e => e is { Kind: TrafficEndKind.External, Domain: null })
             .DistinctBy(e => e.Address).Count() <= MaxExternal;

@@ -14,7 +14,7 @@ namespace Fabric.Ui.Why;
 /// <param name="at">Null for the newest moment.</param>
 internal sealed class PendingDiagnosis(JournalSource journals, ReachQuery? query, DateTimeOffset? at) : IDisposable
 {
-    /// <summary>The pause between runs, as a multiple of a run's duration. The agents then spend at most a tenth of their time on them.</summary>
+    /// <summary>The minimum time from one run to the next, as a multiple of a run's duration. Runs then take at most a tenth of the agents' time.</summary>
     private const int PauseFactor = 10;
 
     /// <summary>Debounces dragging the timeline, so that only the last moment is diagnosed.</summary>
@@ -24,6 +24,7 @@ internal sealed class PendingDiagnosis(JournalSource journals, ReachQuery? query
     private readonly long _startedAt = Stopwatch.GetTimestamp();
     private TimeSpan _duration;
 
+    /// <summary>How often a page that shows the present checks whether to diagnose again.</summary>
     public static TimeSpan MaxAge { get; } = TimeSpan.FromSeconds(10);
 
     public Task<DiagnosisResult> Completion => field ??= Task.Run(() => DiagnoseAsync(_stop.Token));

@@ -4,7 +4,9 @@ using System.Text;
 namespace Fabric.Ovs.OpenFlow;
 
 /// <summary>Sends the packet to the connections with a controller id (NXAST_CONTROLLER; ovs-actions(7), "The controller action").</summary>
-/// <param name="Id">See <see cref="OpenFlowConnection.SetControllerIdAsync"/>. For the id 0, output to <see cref="OfPort.Controller"/>.</param>
+/// <param name="Id">
+/// See <see cref="OpenFlowConnection.SetControllerIdAsync"/>. Not 0: for that id, use an output action to <see cref="OfPort.Controller"/> instead.
+/// </param>
 /// <param name="MeterId">The meter that limits these packets in place of <see cref="Meter.Controller"/>; 0: none. It must exist before the flow.</param>
 public sealed record ControllerAction(ushort Id, uint MeterId = 0) : FlowAction
 {

@@ -10,7 +10,7 @@ public sealed record LearnAction : FlowAction
 {
     private const int HeaderLength = 32;
 
-    /// <exception cref="ArgumentOutOfRangeException">There are only 255 tables.</exception>
+    /// <exception cref="ArgumentOutOfRangeException">The table is 255; tables are numbered 0–254.</exception>
     public LearnAction(byte table, params ImmutableArray<LearnedPart> parts)
     {
         ArgumentOutOfRangeException.ThrowIfEqual(table, byte.MaxValue);

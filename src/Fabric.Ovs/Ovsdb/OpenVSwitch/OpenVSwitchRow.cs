@@ -4,7 +4,7 @@ namespace Fabric.Ovs.Ovsdb.OpenVSwitch;
 
 /// <summary>
 /// The one row of the table Open_vSwitch (ovs-vswitchd.conf.db(5)). Records that hold collections are equal only when
-/// they come from the same snapshot.
+/// they come from the same <see cref="OpenVSwitchView"/>, because the collections compare by reference.
 /// </summary>
 /// <param name="Uuid">The row.</param>
 /// <param name="NextConfig"><c>next_cfg</c>: clients increment it to request an acknowledgement from ovs-vswitchd.</param>

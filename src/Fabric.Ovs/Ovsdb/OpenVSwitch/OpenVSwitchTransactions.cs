@@ -4,8 +4,8 @@ namespace Fabric.Ovs.Ovsdb.OpenVSwitch;
 
 /// <summary>Builds transactions for the Open_vSwitch database, without sending them.</summary>
 /// <remarks>
-/// Each begins by asserting its preconditions. Port and Interface are not root tables: if the bridge is gone, inserted rows are garbage-collected
-/// although the transaction succeeds.
+/// Those that add ports, or create or configure a bridge, first assert whether the bridge exists. Port and Interface are not root tables: if the
+/// bridge is gone, inserted rows are garbage-collected although the transaction succeeds.
 /// </remarks>
 public static class OpenVSwitchTransactions
 {

@@ -4,7 +4,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.Archive.Agent;
 
-/// <summary>Deletes the history server's APIService while that is unavailable. The server registers it again when it is back.</summary>
+/// <summary>On the leader, deletes the history server's APIService if it stays unavailable. The server registers it again when it is back.</summary>
 /// <remarks>Kubernetes deletes no namespace while any APIService is unavailable, and a server whose node has died can't withdraw its own.</remarks>
 internal sealed class ApiServiceGuard(Func<bool> isLeader, IKubernetesApi api, TimeProvider time, ILogger<ApiServiceGuard> log) : IAgentPart
 {

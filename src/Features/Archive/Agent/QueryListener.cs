@@ -37,6 +37,7 @@ internal sealed class QueryListener(NodeName node, ArchiveOptions options, TimeP
     private async Task HandleAsync(HttpContext context)
     {
         var request = context.Request;
+        // The history server names the wanted node in a header. For another node, rewrite the path so that this agent forwards the request to it.
         if (NodeName.TryParse($"{request.Headers[HistoryApi.NodeHeader]}", null, out var target) && target != node && HttpMethods.IsGet(request.Method)
             && request.Path.StartsWithSegments("/v1") && RemoteRequestHandler.Parse(request.Path.Value!) is null)
             request.Path = new PathString(AgentClient.ProxyPath(target, request.Path.Value!));

@@ -9,7 +9,10 @@ using Microsoft.Extensions.Logging;
 namespace Fabric.Archive.Agent;
 
 /// <summary>Uploads the node's history at intervals. The node's own files are the only buffer, so an absent server costs no memory.</summary>
-/// <remarks>Runs on the event loop. File reads and uploads run on the thread pool.</remarks>
+/// <remarks>
+/// Each upload is a segment: a file with the history of one time range. Runs on the event loop; file reads and
+/// uploads run on the thread pool.
+/// </remarks>
 /// <param name="traffic">Null if flow records are off.</param>
 internal sealed class Uploader(ArchiveOptions options, ServerConnection server, StateDirectory directory, Func<NodeState> state, TimeProvider time,
     ILogger<Uploader> log, Func<double> jitter, ITrafficFile? traffic = null) : IAgentPart, IStatusSource, IMetricSource
@@ -111,7 +114,7 @@ internal sealed class Uploader(ArchiveOptions options, ServerConnection server, 
     {
         if (state() is not { Agent: { } agent } current)
             return;
-        // Keep the exporter only if all uploads succeed. After a failure, resume from the server's position.
+        // Keep the exporter only if all uploads succeed. After a failure, ask the server where its copy of the history ends, and resume there.
         var export = _export ?? await ResumeAsync(agent.Node, cancellationToken);
         _export = null;
         await (traffic?.StoreAsync(cancellationToken) ?? Task.CompletedTask);

@@ -67,8 +67,8 @@ internal sealed class ArchiveClient : IHistoryArchive, ISegmentSource
 
     public async Task<SegmentList> ListAsync(NodeName node, DateTimeOffset? since, DateTimeOffset? until, CancellationToken cancellationToken)
     {
-        // Narrow the range: the server lists hour by hour, and a short-lived node has data in only a few. A running node may have started the next
-        // hour.
+        // The server lists segments (uploaded history files) hour by hour, so ask only for the hours in which the node had any. Add the hour after its
+        // last one, because a running node may have uploaded more since the nodes were listed.
         var hours = _hours.GetValueOrDefault(node);
         var query = ArchiveRoutes.RangeQuery(hours?.First ?? since, new[] { hours?.Last?.AddHours(2), until }.Min());
         return (await _agent.GetAsync($"{ArchiveRoutes.Segments}?node={node}&{query}", ArchiveJson.Default.SegmentList, cancellationToken)).Answer;

@@ -13,10 +13,10 @@ internal sealed class JournalExporter(NodeHistory history, FeatureJournal? featu
     private readonly int _level = history.Journal.Level;
     private readonly HashSet<long> _textIds = [];
 
-    /// <inheritdoc cref="SegmentHeader.InitialTerms"/>
+    /// <summary>Search terms for the pods and addresses in the state at the segment's start. The server indexes nodes by them.</summary>
     public List<string> InitialTerms { get; } = [];
 
-    /// <inheritdoc cref="SegmentHeader.AddedTerms"/>
+    /// <summary>Search terms for the pods and addresses in the segment's events.</summary>
     public List<string> AddedTerms { get; } = [];
 
     /// <summary>Whether the position belongs to this journal, and all later events are still retained.</summary>
@@ -24,7 +24,7 @@ internal sealed class JournalExporter(NodeHistory history, FeatureJournal? featu
         position.Ordering >= await history.FirstStateOrderingAsync(cancellationToken)
         && (await EventAtAsync(position.Ordering) is { } e ? e.Crc32C == position.Checksum : position.Ordering == history.Extent.DroppedThrough);
 
-    /// <param name="position">Where the previous segment ended; null if the current series of segments has no data of this journal yet.</param>
+    /// <param name="position">Where the previous segment ended; null if this unbroken sequence of segments has no data of this journal yet.</param>
     /// <returns>Null if the journal begins after the segment.</returns>
     public async Task<JournalPosition?> WriteAsync(SegmentId segment, JournalPosition? position)
     {
@@ -48,7 +48,7 @@ internal sealed class JournalExporter(NodeHistory history, FeatureJournal? featu
         return position;
     }
 
-    /// <summary>The position before a time, or the first later one whose state can be rebuilt.</summary>
+    /// <summary>The ordering (event number) of the last event before a time, or else the first ordering whose state can be rebuilt.</summary>
     private async Task<long> FindStartAsync(DateTimeOffset time)
     {
         if (history.Extent.FirstTime is null)

@@ -29,7 +29,7 @@ public static class ArchiveRoutes
 public sealed record UploadPosition(SegmentHeader? Last, DateTimeOffset AcceptsSince);
 
 /// <summary>The nodes that have segments in a time range, or that match a search.</summary>
-/// <param name="Hours">The hours covered by nodes that lack the range's first or last hour. Not set for a search.</param>
+/// <param name="Hours">The first and last hour of each node whose segments begin later or end earlier than another's. Not set for a search.</param>
 public sealed record NodeList(ImmutableArray<NodeName> Nodes, ImmutableArray<NodeHours>? Hours = null);
 
 /// <summary>The hours of a range in which a node has segments.</summary>
