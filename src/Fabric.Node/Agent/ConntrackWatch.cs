@@ -45,7 +45,7 @@ internal sealed class ConntrackWatch(Func<NodeState> state, string runDirectory,
         }
         if (Load.Fault is { } fault && fault != _loggedFault)
         {
-            log.LogWarning("{Problem}", fault);
+            log.LogWarning("new connections on this node are at risk: {Reason}", fault);
             _loggedFault = fault;
         }
         else if (_loggedFault is not null && Load.Usage < RecoveryThreshold)

@@ -104,13 +104,14 @@ internal sealed class NodeCore(
             [
                 projectionTask,
                 .. reconcilers.StartAll(stopping.Token),
-                RunPeriodicallyAsync(JournalProbeInterval, () => RetryJournalAsync(stopping.Token), stopping.Token),
-                RunPeriodicallyAsync(OrphanCheckInterval, () => recovery.DetectOrphansAsync(stopping.Token), stopping.Token),
-                RunPeriodicallyAsync(CompactionInterval, () => journal.CompactAsync(node.Options.JournalRetention, stopping.Token), stopping.Token),
+                RunPeriodicallyAsync("probing the journal", JournalProbeInterval, () => RetryJournalAsync(stopping.Token), stopping.Token),
+                RunPeriodicallyAsync("detecting orphaned attachments", OrphanCheckInterval, () => recovery.DetectOrphansAsync(stopping.Token), stopping.Token),
+                RunPeriodicallyAsync("compacting the journal", CompactionInterval,
+                    () => journal.CompactAsync(node.Options.JournalRetention, stopping.Token), stopping.Token),
             ], stopping);
     }
 
-    private async Task RunPeriodicallyAsync(TimeSpan interval, Func<Task> work, CancellationToken cancellationToken)
+    private async Task RunPeriodicallyAsync(string operation, TimeSpan interval, Func<Task> work, CancellationToken cancellationToken)
     {
         while (true)
         {
@@ -121,7 +122,7 @@ internal sealed class NodeCore(
             }
             catch (Exception e) when (e is KernelException or JournalException { IsDamage: false })
             {
-                log.LogWarning("{Problem}", e.Message);
+                log.LogWarning("{Operation} failed, and runs again in {Seconds} s: {Reason}", operation, interval.TotalSeconds, e.Message);
             }
         }
     }

@@ -80,7 +80,10 @@ public sealed class CniInstaller(
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            WarnOnce(ref _fault, $"the CNI plugin is not installed on the host: {e.Message}");
+            var fault = $"the CNI plugin is not installed on the host: {e.Message}";
+            if (fault != _fault)
+                log.LogWarning("the CNI plugin is not installed on the host: {Reason}", e.Message);
+            _fault = fault;
             InstalledPaths = null;
             return RetryInterval;
         }
@@ -93,13 +96,12 @@ public sealed class CniInstaller(
         if (await list.ComputeUpdateAsync() is { } content)
             Replace(list, content);
         _isConfigured = true;
-        if (CniConfigPrecedence.FindFault(list.Path, RuntimeNetwork()) is { } fault)
-            WarnOnce(ref _precedenceFault, fault);
-        else if (_precedenceFault is not null)
-        {
+        var fault = CniConfigPrecedence.FindFault(list.Path, RuntimeNetwork());
+        if (fault is not null && fault != _precedenceFault)
+            log.LogWarning("another CNI configuration takes precedence over Fabric's: {Reason}", fault);
+        else if (fault is null && _precedenceFault is not null)
             log.LogInformation("new pods get Fabric's network: no other CNI configuration takes precedence any more");
-            _precedenceFault = null;
-        }
+        _precedenceFault = fault;
     }
 
     /// <summary>Writes the conflist. If that reverts an edit, a warning is logged, and the edited file is kept under a name that runtimes ignore.</summary>
@@ -145,14 +147,6 @@ public sealed class CniInstaller(
         files.RecordPending(path, content);
         AtomicFile.Write(path, content, mode);
         log.LogInformation("{File} written", HostPathOf(path));
-    }
-
-    /// <summary>Warns once, however long a fault lasts.</summary>
-    private void WarnOnce(ref string? lastFault, string fault)
-    {
-        if (lastFault != fault)
-            log.LogWarning("{Problem}", fault);
-        lastFault = fault;
     }
 
     private string HostPathOf(string path) => Paths?.ToHostPath(path) ?? path;

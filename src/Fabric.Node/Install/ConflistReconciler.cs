@@ -31,10 +31,14 @@ internal sealed class ConflistReconciler(string path, string? binDir, string soc
     /// <exception cref="IOException">The file is unreadable or invalid. If its content is unchanged at the next call, it is replaced.</exception>
     public async Task<byte[]?> ComputeUpdateAsync()
     {
-        var portmap = await VersionsOfAsync("portmap", "portmap is omitted from the network configuration, and Fabric serves hostPort itself");
+        var portmap = await VersionsOfAsync("portmap",
+            reason => log.LogWarning("portmap is omitted from the network configuration, and Fabric serves hostPort itself: {Reason}", reason));
         var pluginVersions = new List<ImmutableArray<string>>();
         foreach (var type in Read() is { } before ? Conflist.ThirdPartyPlugins(before) : [])
-            pluginVersions.Add(await VersionsOfAsync(type, $"the runtime can't call the third-party plugin {type} in the network configuration"));
+        {
+            pluginVersions.Add(await VersionsOfAsync(type,
+                reason => log.LogWarning("the runtime can't call the third-party plugin {Plugin} in the network configuration: {Reason}", type, reason)));
+        }
         // Querying the plugins takes time, so preserve entries that were added meanwhile.
         var existing = Read();
         var list = Conflist.Build(socket, portmap, existing, pluginVersions.Where(v => !v.IsEmpty), HasIptables);
@@ -63,9 +67,9 @@ internal sealed class ConflistReconciler(string path, string? binDir, string soc
     }
 
     /// <summary>The versions that a plugin supports. If it rejected the list's version, no pod could be started or deleted.</summary>
-    /// <param name="consequence">The consequence to log if there is no common version.</param>
+    /// <param name="logFault">Gets the reason, once, if the plugin does not answer or has no version in common with Fabric.</param>
     /// <returns>Empty if the plugin is not installed, does not answer, or supports none of Fabric's versions.</returns>
-    private async Task<ImmutableArray<string>> VersionsOfAsync(string type, string consequence)
+    private async Task<ImmutableArray<string>> VersionsOfAsync(string type, Action<string> logFault)
     {
         // Runtimes also reject a plugin type that contains a path.
         if (binDir is null || type.Contains('/'))
@@ -83,7 +87,7 @@ internal sealed class ConflistReconciler(string path, string? binDir, string soc
         catch (IOException e)
         {
             if (_faults.GetValueOrDefault(type) != e.Message)
-                log.LogWarning("{Problem}: {Reason}", consequence, e.Message);
+                logFault(e.Message);
             _faults[type] = e.Message;
             return [];
         }

@@ -49,7 +49,7 @@ public sealed class Uninstallation(
                 + "or disconnect them with --force");
         }
         if (!pods.IsEmpty)
-            report($"cut off: {FormatNames(pods)}");
+            report($"--force disconnects these pods: {FormatNames(pods)}");
         if (!Directory.Exists(stateDir))
             report($"{stateDir} does not exist, so the installed files are unknown; set --state-dir as for the agent");
         // Remove the CNI configuration first, because the runtime starts pods as long as it exists.
@@ -104,7 +104,7 @@ public sealed class Uninstallation(
     {
         if (!Directory.Exists(stateDir))
             return;
-        // Without the marker file, no agent has used the directory. Only the entry "runtime" and this uninstaller's lock are Fabric's then.
+        // Without the marker file, no agent has used the directory. Only the init container's folder "runtime" and our own lock are Fabric's then.
         var hasMarker = File.Exists(Path.Combine(stateDir, MarkerFile));
         foreach (var entry in new DirectoryInfo(stateDir).EnumerateFileSystemInfos().Where(e => hasMarker || e.Name is "runtime" or "lock"))
         {
