@@ -23,7 +23,8 @@ public interface IKubernetesApi : IKubernetesReader
     Task<T> ReplaceAsync<T>(ResourceKind<T> kind, T updated, string? subresource, CancellationToken cancellationToken)
         where T : class, IApiObject;
 
-    /// <inheritdoc cref="ReplaceAsync"/>
+    /// <summary>PATCH: changes a part of the stored object.</summary>
+    /// <param name="subresource">Null, or <c>status</c> to change only the status.</param>
     Task<T> PatchAsync<T>(ResourceKind<T> kind, string? ns, string name, ApiPatch patch, string? subresource,
         CancellationToken cancellationToken)
         where T : class, IApiObject;

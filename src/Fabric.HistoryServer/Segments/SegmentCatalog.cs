@@ -55,6 +55,7 @@ internal sealed class SegmentCatalog(IObjectStore store, TimeProvider time) : IS
             }
         }
 
+        // Report a node's first or last hour only if another node's history begins earlier or ends later.
         var (first, last) = (nodes.Values.Min(node => node.First), nodes.Values.Max(node => node.Last));
         var partialRanges = nodes.Values.Select(node => new NodeHours(node.Node, node.First > first ? node.First : null, node.Last < last ? node.Last : null));
         return new NodeList([.. nodes.Keys], [.. partialRanges.Where(node => (node.First ?? node.Last) is not null)]);

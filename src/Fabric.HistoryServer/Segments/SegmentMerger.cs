@@ -12,7 +12,8 @@ internal sealed class SegmentMerger(IObjectStore store, SegmentCatalog catalog)
 {
     private static readonly TimeSpan s_interval = TimeSpan.FromMinutes(5);
 
-    /// <summary>Whether a merge is due after an upload. Intervals count from the start of each node's segment series, which staggers the merges.</summary>
+    /// <summary>Whether a merge is due after an upload: the segment ends an hour, or reaches into the next interval.</summary>
+    /// <remarks>Intervals count from the start of the node's series (its unbroken sequence of segments), so nodes are merged at different times.</remarks>
     public static bool IsDue(SegmentId id) =>
         id.To == SegmentId.HourOf(id.To) || (long)((id.From - id.Series) / s_interval) != (long)((id.To - id.Series) / s_interval);
 

@@ -42,6 +42,7 @@ internal sealed partial class AgentProxy(ServerOptions server, UserApiOptions op
     {
         var incoming = context.Request;
         incoming.Path = new PathString($"/{string.Join('/', path[1..])}");
+        // This server has the archive, so it answers these routes without an agent.
         if (HttpMethods.IsGet(incoming.Method)
             && incoming.Path.Value is ArchiveRoutes.Nodes or ArchiveRoutes.Segments or ArchiveRoutes.Segment or ArchiveRoutes.Index)
         {

@@ -20,6 +20,8 @@ internal sealed partial class ApiRegistration(IKubernetesApi api, ServerOptions 
 
     private volatile FrontProxy? _frontProxy;
     private DateTimeOffset _nextRegistrationAt;
+
+    /// <summary>The last reported fault; null while the API is available. It starts empty, so that the first success is logged too.</summary>
     private string? _fault = "";
 
     /// <summary>Null until it has been read.</summary>

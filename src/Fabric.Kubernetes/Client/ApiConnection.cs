@@ -17,7 +17,7 @@ internal sealed class ApiConnection : IDisposable
     /// <summary>The minimum time between two reloads for new credentials, and between two failovers.</summary>
     private static readonly TimeSpan RenewInterval = TimeSpan.FromSeconds(5), FailoverInterval = TimeSpan.FromSeconds(2);
 
-    /// <summary>A request that its caller cancels after this time counts as timed out. Lease writes have a shorter deadline than the client.</summary>
+    /// <summary>A request that its caller cancels after this time counts as timed out, because lease writes give up before the request timeout.</summary>
     private static readonly TimeSpan StallTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>Caps Retry-After, so that one wrong header can't stop a watch or a lease for hours.</summary>

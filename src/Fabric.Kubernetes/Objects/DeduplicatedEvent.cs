@@ -31,7 +31,7 @@ public static class DeduplicatedEvent
         }
         catch (KubernetesException e) when (e.Fault == ApiFault.AlreadyExists)
         {
-            // A previous leader has already created the Event.
+            // Another agent, or an earlier call, has already created the Event.
         }
     }
 }

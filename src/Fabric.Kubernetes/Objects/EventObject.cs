@@ -1,6 +1,6 @@
 namespace Fabric.Kubernetes;
 
-/// <summary>An Event (core/v1). Fabric only creates these.</summary>
+/// <summary>An Event (core/v1).</summary>
 /// <param name="Type">Normal or Warning.</param>
 /// <param name="Reason">One word in CamelCase.</param>
 /// <param name="FirstTimestamp">Null in Events from components that set eventTime instead.</param>

@@ -1,6 +1,6 @@
 namespace Fabric.Kubernetes;
 
-/// <summary>A Namespace (core/v1): only its labels are read.</summary>
+/// <summary>A Namespace (core/v1): only its metadata is read.</summary>
 public sealed record NamespaceObject(ObjectMeta Metadata) : IApiObject
 {
     public static ResourceKind<NamespaceObject> Resource { get; } =

@@ -28,6 +28,7 @@ internal sealed class NodeEgressRules : INodeRules
         {
             var egressIps = spec.Egress.Where(e => e.Address.AddressFamily == family).ToArray();
             WriteSet(text, $"map egress{suffix}", $"typeof meta mark : {keyword} saddr", egressIps.Select(e => $"{MarkOf(e)} : {e.Address}"));
+            // The current (source MAC, egress IP) pairs. An existing connection is kept only if it was translated to its MAC's current egress IP.
             WriteSet(text, $"set egress_kept{suffix}", $"type ether_addr . ipv{suffix}_addr", egressIps.Select(e => $"{MacOf(spec, e.Number)} . {e.Address}"));
         }
         WriteSet(text, "map egress_marks", "typeof ether saddr : meta mark",

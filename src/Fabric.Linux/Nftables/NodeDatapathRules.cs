@@ -23,6 +23,8 @@ internal sealed class NodeDatapathRules : INodeRules
             [.. s_families.Select(f => $"{f.Keyword} saddr @vteps{f.Suffix} {f.Keyword} daddr @vteps{f.Suffix} {NodeRuleset.TunnelMatch(spec)} notrack")];
         WriteChain(text, "overlay_prerouting", "prerouting priority raw", untracked.Select(rule => $"iifname != {gateway} {rule}"));
         WriteChain(text, "overlay_output", "output priority raw", untracked);
+        // kube-proxy deletes the UDP conntrack entries of all zones, so the bridge may take a Service's reply for a new connection. The bridge lets
+        // marked replies pass, so label these connections here, and mark their replies below.
         WriteChain(text, "replies_prerouting", "prerouting priority filter",
             [$"iifname {gateway} meta l4proto udp ct direction original ct status dnat ct label set {FromGateway}"]);
         WriteChain(text, "replies_postrouting", "postrouting priority srcnat + 10",

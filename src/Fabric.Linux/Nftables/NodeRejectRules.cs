@@ -29,6 +29,7 @@ internal sealed class NodeRejectRules : INodeRules
         // Runs before the other DNAT chains, because a connection's first translation wins.
         text.Append(CultureInfo.InvariantCulture,
             $"    chain refused_prerouting {Open}\n        type nat hook prerouting priority dstnat - 20; policy accept;\n");
+        // The host identity is the host's own address on the gateway device.
         if (spec.HostIdentityV4 is { } v4)
             text.Append(CultureInfo.InvariantCulture, $"        {match} meta l4proto sctp dnat ip to {v4}:{ClosedPort}\n");
         if (spec.HostIdentityV6 is { } v6)

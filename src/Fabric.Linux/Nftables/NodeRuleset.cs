@@ -5,8 +5,9 @@ using System.Text;
 
 namespace Fabric.Linux.Nftables;
 
-/// <summary>Renders the rules a node needs beside its flows, as nft text: pure and deterministic.</summary>
+/// <summary>Renders the nftables rules that a node needs besides its OpenFlow flows, as nft text: pure and deterministic.</summary>
 /// <remarks>
+/// The gateway device connects the host to the pods' bridge. The host identity is the gateway's address that the host uses as its source towards pods.
 /// The text replaces the whole table in one transaction, so there is no moment without it and applying it twice
 /// changes nothing. Established connections keep their translation. An <c>accept</c> ends only this table's chain: a
 /// drop in another table still applies.
@@ -30,10 +31,11 @@ public static class NodeRuleset
         var noMasquerade = spec.ClusterCidrs.Concat(spec.NoMasqueradeCidrs).ToArray();
         foreach (var (family, suffix) in Families)
         {
+            // cluster: all pods' addresses. direct: destinations that pods reach without masquerading. vteps: all nodes' tunnel endpoints.
             WriteSet(text, $"cluster{suffix}", suffix, Networks(spec.ClusterCidrs, family), isInterval: true);
             WriteSet(text, $"direct{suffix}", suffix, Networks(noMasquerade, family), isInterval: true);
             WriteSet(text, $"vteps{suffix}", suffix, Addresses(spec.Vteps, family), isInterval: false);
-            // Detects hairpin traffic. nft can't compare a packet's source with its destination, so this set has (source, source) pairs.
+            // itself: detects a pod that connects to itself. nft can't compare a packet's source with its destination, so the set has (source, source) pairs.
             text.Append(CultureInfo.InvariantCulture, $"""
                     set itself{suffix} {Open}
                         type ipv{suffix}_addr . ipv{suffix}_addr;
@@ -43,12 +45,13 @@ public static class NodeRuleset
                     {Close}
 
                 """);
+            // others: subnets of other host devices, such as a Linux bridge, that lie within the cluster CIDRs. Their traffic is not masqueraded here.
             if (Networks(spec.OthersNetworks, family) is { Length: > 0 } foreignSubnets)
                 WriteSet(text, $"others{suffix}", suffix, foreignSubnets, isInterval: true);
         }
         foreach (var part in spec.Parts)
             part.WriteChains(text, spec);
-        WriteForward(text, spec);
+        WriteForwardAndInput(text, spec);
         WritePostrouting(text, spec);
         return text.Append("}\n").ToString();
     }
@@ -81,7 +84,8 @@ public static class NodeRuleset
     private static string RulesOf(NodeChain chain, NodeRulesetSpec spec) =>
         string.Concat(spec.Parts.SelectMany(part => part.RulesOf(chain, spec)).Select(rule => $"\n        {rule}"));
 
-    private static void WriteForward(StringBuilder text, NodeRulesetSpec spec)
+    /// <summary>Both chains drop tunnel packets that pods send to a tunnel endpoint, which would take them for a peer node's.</summary>
+    private static void WriteForwardAndInput(StringBuilder text, NodeRulesetSpec spec)
     {
         var gateway = spec.GatewayDevice;
         var tunnel = TunnelMatch(spec);
@@ -109,7 +113,7 @@ public static class NodeRuleset
     private static void WritePostrouting(StringBuilder text, NodeRulesetSpec spec)
     {
         var gateway = spec.GatewayDevice;
-        // Before kube-proxy's chain at srcnat, which would give a local source the gateway's own address.
+        // Before kube-proxy's chain at srcnat, which would masquerade the host's packets to the gateway's first address, not the host identity.
         text.Append(CultureInfo.InvariantCulture, $"""
                 chain postrouting {Open}
                     type nat hook postrouting priority srcnat - 10; policy accept;{RulesOf(NodeChain.Postrouting, spec)}
@@ -143,7 +147,7 @@ public static class NodeRuleset
 
     /// <summary>
     /// SNATs hairpin traffic: a pod that reaches itself through a Service or host port would otherwise reply to itself directly. The new source is
-    /// the node's address, which no policy blocks.
+    /// the host identity, which no policy blocks.
     /// </summary>
     private static void WriteHairpin(StringBuilder text, NodeRulesetSpec spec)
     {

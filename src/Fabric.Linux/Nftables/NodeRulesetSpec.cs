@@ -14,7 +14,7 @@ public sealed record NodeRulesetSpec
     /// <summary>The CIDRs of all pods of the cluster.</summary>
     public required IReadOnlyList<IPNetwork> ClusterCidrs { get; init; }
 
-    /// <summary>Subnets of other devices that lie within the cluster CIDRs. Their traffic is not treated as pod traffic.</summary>
+    /// <summary>Subnets of other host devices, such as a Linux bridge, that lie within the cluster CIDRs. Their traffic is not pod traffic.</summary>
     public IReadOnlyList<IPNetwork> OthersNetworks { get; init; } = [];
 
     /// <summary>Additional destinations that pods reach without masquerading.</summary>

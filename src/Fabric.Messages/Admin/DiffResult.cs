@@ -19,7 +19,7 @@ public sealed record ChangeGroup(CauseEntry? Cause, ImmutableArray<ChangeEntry> 
 
 /// <summary>One difference between the two points in time.</summary>
 /// <param name="Change">added, removed or changed.</param>
-/// <param name="Kind">port, address, peer, member, network, pod CIDR, bridge, flow, service or endpoint.</param>
+/// <param name="Kind">The kind of thing that differs, such as port, address, peer, member, network, pod CIDR, bridge or flow. Features add more.</param>
 /// <param name="Name">Empty for a flow.</param>
 /// <param name="Text">The added or removed thing, or what differs in a changed one. A flow is in ovs-ofctl's syntax.</param>
 public sealed record ChangeEntry(string Change, string Kind, string Name, string Text);

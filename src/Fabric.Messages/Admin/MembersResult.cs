@@ -13,6 +13,7 @@ public sealed record MembersResult(
     : IPointInTimeResult;
 
 /// <summary>One node of the cluster.</summary>
+/// <param name="Incarnation">A number that grows with each start of the node's agent.</param>
 /// <param name="State">joining, up, unreachable, leaving, down or removed.</param>
 /// <param name="Since">When it entered that state, by the leader's clock.</param>
 /// <param name="IsSingleton">Whether the node hosts the cluster singletons.</param>

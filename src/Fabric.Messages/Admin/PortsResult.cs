@@ -8,7 +8,7 @@ public sealed record PortsResult(DateTimeOffset At, NodeName Node, long Ordering
     : IPointInTimeResult;
 
 /// <summary>One pod interface.</summary>
-/// <param name="Stage">requested, plumbing, ready, unplumbing or releasing.</param>
+/// <param name="Stage">requested, plumbing (link, port and flows are being created), ready, unplumbing (they are being removed) or releasing.</param>
 /// <param name="Since">When it entered that stage; null when the journal does not reach back that far.</param>
 /// <param name="Retries">The number of detach retries.</param>
 public sealed record PortEntry(

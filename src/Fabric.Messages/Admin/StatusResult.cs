@@ -4,6 +4,7 @@ using System.Text.Json.Serialization;
 namespace Fabric.Messages;
 
 /// <summary><c>/v1/status</c>: a summary of the node's state.</summary>
+/// <param name="Incarnation">A number that grows with each start of the node's agent.</param>
 /// <param name="UptimeSeconds">Since the agent's start.</param>
 /// <param name="Conditions">Faults that do not keep pods from being attached, one sentence each.</param>
 /// <param name="Bridge">Null until the bridge is configured.</param>
@@ -83,7 +84,7 @@ public sealed record BridgeInfo(
 /// <param name="IsInSync">Whether ports and flows have been reconciled since the session began.</param>
 public sealed record OvsSessionInfo(bool Connected, string? Version, [property: JsonPropertyName("inStep")] bool IsInSync);
 
-/// <summary>The node's journal.</summary>
+/// <summary>The node's journal. An ordering is an event's position in it.</summary>
 /// <param name="DroppedThrough">The retention horizon: events up to this ordering may have been dropped. 0 if the journal is complete.</param>
 /// <param name="Failure">Why the journal could not be read; the numbers are 0 then.</param>
 public sealed record JournalRangeInfo(

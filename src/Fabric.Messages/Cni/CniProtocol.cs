@@ -39,7 +39,7 @@ public static class CniProtocol
     /// <summary>The path of that file, for messages.</summary>
     public const string OvsCniDefaultsPathKey = "fabric.cni.dev/ovs.conf-path";
 
-    /// <summary>The configuration's key that is false if a later plugin of the list limits the traffic to the pod.</summary>
+    /// <summary>The configuration's key that is false if another plugin of the list limits the traffic to the pod.</summary>
     public const string ShapesIngressKey = "shapeIngress";
 
     /// <summary>The configuration key in which the binary passes the contents of <c>runtimeConfig.CNIDeviceInfoFile</c>.</summary>

@@ -4,6 +4,7 @@ using System.Text.Json.Serialization;
 namespace Fabric.Messages;
 
 /// <summary>The stream <c>node/NAME</c>: what happened to the agent itself.</summary>
+/// <remarks>The agent's incarnation is a number that grows with each of its starts.</remarks>
 public abstract record NodeEvent : IEvent
 {
     private NodeEvent()

@@ -20,7 +20,7 @@ public readonly record struct MacAddress : IComparable<MacAddress>, ITextValue<M
     /// <summary>The group bit (IEEE 802, the first octet's lowest): such an address can't be an interface's own.</summary>
     public bool IsMulticast => (Bits >> 40 & 1) == 1;
 
-    /// <summary>A stable, locally administered unicast address made from <paramref name="seed"/>'s low 46 bits.</summary>
+    /// <summary>A stable address from <paramref name="seed"/>'s low 48 bits, two of which are overwritten to make it locally administered unicast.</summary>
     public static MacAddress LocallyAdministered(ulong seed) =>
         new(seed & 0xFCFF_FFFF_FFFFUL | 0x0200_0000_0000UL);
 

@@ -127,7 +127,8 @@ public sealed partial class Agent(NodeOptions options, string version, ILoggerFa
             services.GetRequiredService<PodCidrReconciler>().IsRestarting = true;
             if (remoting is null || !node.Vteps.All(Underlay.IsLocalAddress))
                 return;
-            // The node still has its address, so it can leave the Akka cluster gracefully.
+            // The node still has its address, so it can leave the Akka cluster gracefully. The first task that ends stops all others, so this
+            // one keeps waiting, and JoinClusterAsync ends once the agent has left.
             leaveSource.Cancel();
             await Task.Delay(Timeout.InfiniteTimeSpan, time, stopSource.Token);
         }

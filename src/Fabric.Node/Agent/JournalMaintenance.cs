@@ -65,7 +65,7 @@ internal sealed class JournalMaintenance(
         await projection.SaveSnapshotAsync(cancellationToken);
         var report = await projection.Journal.CompactAsync(
             retention, projection.SnapshotOrdering, ReferencedTextIds.Of(projection.State), time.GetUtcNow(), cancellationToken);
-        // An idle stream may lack a snapshot of its last event. Recovering its entity creates one when the actor passivates.
+        // Events that no snapshot of their stream covers can't be dropped. Start the idle stream's actor, which saves a snapshot when it passivates.
         if (report.BlockingStream is { } blockingStream && host.IsRegistered(blockingStream))
             host.Activate(blockingStream);
         if (report.DroppedEvents > 0 || report.RetainedEvents > 0)
