@@ -292,7 +292,7 @@ public sealed class OvsSwitch(string database, string runDirectory, TimeProvider
         }
         _datapathLimits = DatapathCheck.Run(features, bridge.Bridge);
         if (_datapathLimits is not null && _loggedWarnings.Add("features"))
-            log.LogWarning("{Problem}", _datapathLimits);
+            log.LogWarning("some features will not work on bridge {Bridge}: {Reason}", bridge.Bridge, _datapathLimits);
         _needsPurge = DatapathFlowPurge.IsNeeded(bridge.DatapathType, features.Version);
         SchedulePurge();
     }

@@ -141,12 +141,12 @@ public sealed class GatewayReconciler(IKernel kernel, NodeProjection projection,
 
     private void ReportForeignRoutes(ImmutableArray<string> routes)
     {
-        var warning = routes.IsEmpty ? null
-            : $"other programs' routes overlap pod addresses, and are left in place: {string.Join(", ", routes.Take(MaxListedRoutes))}"
-                + (routes.Length > MaxListedRoutes ? $" and {routes.Length - MaxListedRoutes} more" : "")
-                + "; this node can't reach pods in those ranges: delete the routes if they are unused, or use another cluster CIDR";
+        const string Finding = "other programs' routes overlap pod addresses, and are left in place: ";
+        const string Advice = "; this node can't reach pods in those ranges: delete the routes if they are unused, or use another cluster CIDR";
+        var listed = string.Join(", ", routes.Take(MaxListedRoutes)) + (routes.Length > MaxListedRoutes ? $" and {routes.Length - MaxListedRoutes} more" : "");
+        var warning = routes.IsEmpty ? null : Finding + listed + Advice;
         if (warning is not null && warning != ForeignRoutesWarning)
-            log.LogWarning("{Problem}", warning);
+            log.LogWarning(Finding + "{Routes}" + Advice, listed);
         else if (warning is null && ForeignRoutesWarning is not null)
             log.LogInformation("no foreign route covers pod addresses any more");
         ForeignRoutesWarning = warning;
