@@ -65,7 +65,9 @@ public sealed class NodeNetworks : IEntity<NodeNetworks.State>
         public sealed record Left : Reply;
     }
 
-    /// <param name="LastAssignedZone">The most recently assigned zone. The next search starts after it, so that a freed zone is not reused soon.</param>
+    /// <param name="LastAssignedZone">
+    /// The zone of the network that was joined or updated last. The next search starts after it, to avoid reusing a freed zone soon.
+    /// </param>
     public sealed record State(ImmutableSortedDictionary<NetworkName, NetworkEvent.NetworkJoined> Networks,
         [property: JsonPropertyName("lastGiven")] int LastAssignedZone);
 

@@ -41,7 +41,7 @@ public sealed class AgentClient : IDisposable
         };
     }
 
-    /// <summary>Whether the agent is behind a proxy, so that this machine's files are not its own.</summary>
+    /// <summary>Whether the agent is behind a proxy, so that its files, such as the journal, can't be read on this machine.</summary>
     public bool IsRemote => _prefix.Length > 0;
 
     /// <summary>The address of an agent whose routes a proxy serves below a path.</summary>

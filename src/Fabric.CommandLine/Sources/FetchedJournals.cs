@@ -22,7 +22,7 @@ public static class FetchedJournals
     public static bool AreRequested(ParseResult parsed) => parsed.GetValue<bool>("--all-nodes") || NodeOptionValue(parsed) is not null;
 
     /// <param name="nodes">Null for all.</param>
-    /// <param name="local">The journal of the admin socket's agent, if that need not be copied.</param>
+    /// <param name="local">The path of the local agent's journal, to include it without a download. Null includes only <paramref name="nodes"/>.</param>
     /// <returns>One file for each node that responded or is archived. What is missing is reported on standard error.</returns>
     /// <exception cref="CommandException">There is no such node.</exception>
     public static async Task<string[]> FetchAsync(

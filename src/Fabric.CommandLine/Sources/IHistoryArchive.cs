@@ -52,7 +52,7 @@ public sealed record ArchivedNode(NodeName Name, DateTimeOffset From, DateTimeOf
 /// <param name="Gaps">A description of each missing interval.</param>
 public sealed record RestoredNode(NodeName Node, ImmutableArray<RestoredPeriod> Periods, ImmutableArray<string> Gaps)
 {
-    /// <summary>The last period's journal. The flow records of all periods are beside it.</summary>
+    /// <summary>The last period's journal. Its folder also holds the flow records of all periods.</summary>
     public string Journal => Periods[^1].Journal;
 
     /// <summary>The end of the restored history, if that is before the end of the range and the node's agent does not answer.</summary>

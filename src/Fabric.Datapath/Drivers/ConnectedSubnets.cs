@@ -24,7 +24,10 @@ public sealed class ConnectedSubnets(RouteNetlink host)
         return [.. new ConnectedSubnets(host)._subnets.Select(s => s.Subnet).Where(subnet => addresses.Any(subnet.Contains))];
     }
 
-    /// <summary>The peer's VTEP; if that is of the other IP family, another of its addresses on the VTEP's link.</summary>
+    /// <summary>
+    /// The next hop to a peer's pods in one IP family. That is the peer's VTEP. If it has no VTEP of that family, it is another address of the peer on
+    /// the same link as a VTEP.
+    /// </summary>
     /// <returns>Null if a router is between the nodes.</returns>
     public ConnectedAddress? NextHopTo(TunnelEvent.TunnelOpened peer, bool isV6)
     {

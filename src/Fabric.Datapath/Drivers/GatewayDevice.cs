@@ -83,7 +83,7 @@ public sealed class GatewayDevice(RouteNetlink host, Sysctl sysctl, HostConnecti
             Address = a.Value.ToIPAddress(),
             PrefixLength = a.Value.Width,
             Flags = a.Value.IsV6 ? AddressFlags.NoDad : 0,
-            // A deprecated address is used as source only where a route names it.
+            // Only the routes to pods may use the host's source address. IPv6 avoids a deprecated address as source, unless a route names it.
             IsDeprecated = a.Value.IsV6 && a.IsHostSource,
         })];
         var actual = host.ListAddresses(link.Index);
@@ -129,7 +129,7 @@ public sealed class GatewayDevice(RouteNetlink host, Sysctl sysctl, HostConnecti
         return desired;
     }
 
-    /// <summary>Fabric's routes through the gateway device, including those that earlier releases added with the highest priority.</summary>
+    /// <summary>Fabric's routes through the gateway device, found by their next hop, because earlier releases added them without a metric.</summary>
     private Route[] ListManagedRoutes(AddressFamily family, Link link) =>
         [.. host.ListRoutes(family, linkIndex: link.Index)
             .Where(r => GatewayLayout.NextHop(family == AddressFamily.InterNetworkV6).ToIPAddress().Equals(r.Gateway))];

@@ -28,7 +28,7 @@ public sealed class GatewaySysctls(RouteNetlink host, Sysctl sysctl, Action<Sysc
             return;
         Set($"{V6}/{gateway}/disable_ipv6", "0", changes);
         Set($"{V6}/{gateway}/accept_ra", "0", changes);
-        // The link-local address would otherwise depend on when the device came up.
+        // Mode 1 generates no link-local address. That address would otherwise depend on when the device came up.
         Set($"{V6}/{gateway}/addr_gen_mode", "1", changes);
         KeepAcceptingRa(changes);
         Set($"{V6}/all/forwarding", "1", changes);

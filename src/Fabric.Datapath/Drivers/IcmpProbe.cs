@@ -58,7 +58,7 @@ public sealed class IcmpProbe : IHostProbe, IDisposable
             // Report a local firewall rule, which the operator must fix. A missing route is not reported.
             if (e.SocketErrorCode == SocketError.AccessDenied)
                 WarnOnce($"this node's firewall blocks outgoing ICMP echo requests ({e.Message}); allow them");
-            // Neighbor resolution has already failed, which counts as a request without a reply.
+            // HostUnreachable means that ARP or NDP for the target has already failed. That counts as a sent request without a reply.
             return e.SocketErrorCode == SocketError.HostUnreachable;
         }
     }

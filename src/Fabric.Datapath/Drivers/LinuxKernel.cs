@@ -15,7 +15,7 @@ using PodRoute = Fabric.Messages.PodRoute;
 
 namespace Fabric.Datapath.Drivers;
 
-/// <summary>The kernel of this node, through netlink and nftables. The calls block for well under a millisecond each.</summary>
+/// <summary>The kernel of this node, through blocking netlink and nftables calls.</summary>
 /// <remarks>Thread-safe; the work runs on pool threads, never on the event loop.</remarks>
 public sealed class LinuxKernel : IKernel, IDisposable
 {

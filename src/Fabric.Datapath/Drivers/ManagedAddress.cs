@@ -6,7 +6,10 @@ namespace Fabric.Datapath.Drivers;
 /// <summary>How a virtual IP is represented in the kernel. Code that reads the host's own addresses skips these.</summary>
 public static class ManagedAddress
 {
-    /// <summary>The packet mark bit that is set on a connection's first packet to a virtual IP while destination NAT is applied.</summary>
+    /// <summary>
+    /// The packet mark bit that a packet to a virtual IP carries through the host's NAT chains. The portmap plugin is configured to skip marked packets,
+    /// so that a hostPort does not take over a Service's port.
+    /// </summary>
     public const uint PacketMark = 0x0040_0000;
 
     /// <summary>

@@ -53,6 +53,7 @@ internal static class NeighborSolicitation
         }
         if (entries.Length > 0 && !isV6)
             return;
+        // The kernel has no entry for the address now, so sending any packet makes it resolve the address.
         using var socket = new Socket(address.AddressFamily, SocketType.Dgram, ProtocolType.Udp);
         socket.SendTo([], new IPEndPoint(address, DiscardPort));
     }

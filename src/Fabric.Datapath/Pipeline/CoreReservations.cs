@@ -22,7 +22,7 @@ public static class CoreReservations
         .Numbers(NumberKind.PacketMark, ConntrackLayout.HostReplyMark)
         .PacketMarkBits(KubeProxyBits)
         .Range(NumberKind.Meter, 1, LastPortMeter)
-        // The host or a network may have any zone, except the two that NodeNetworks skips.
+        // The host or a network may have any zone, except the two for Services between these ranges: ServiceZone and MasqueradeZone.
         .Range(NumberKind.ConntrackZone, 0, NodeNetworks.DefaultZone)
         .Range(NumberKind.ConntrackZone, NodeNetworks.MasqueradeZone + 1, NodeNetworks.LastZone);
 

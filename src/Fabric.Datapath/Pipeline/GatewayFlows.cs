@@ -29,8 +29,9 @@ public static class GatewayFlows
         }
 
         AddForward(flows, cookie, network, gateway);
-        // In all zones, kube-proxy deletes a Service's UDP entries whose reply source is not an endpoint. That includes the bridge's entry for a
-        // pod's request, so the reply looks like a new connection. Deliver it without a commit, which would record the Service as the client.
+        // kube-proxy deletes a Service's UDP conntrack entries whose reply source is not an endpoint, in all zones. That includes the bridge's entry
+        // for a pod's request, so the reply looks like a new connection. The host marks such replies. They skip the ingress policies and the commit,
+        // which would record the Service as the client.
         flows.Add(Flow(cookie, PipelineTable.IngressAdmin, FlowPriority.IngressAdmin.HostReply,
             Match.Any.PktMark(ConntrackLayout.HostReplyMark).FromSource(PacketSource.Gateway).CtState(CtStates.New | CtStates.Trk),
             Goto(PipelineTable.Output)));

@@ -46,8 +46,8 @@ public static class PeerFlows
     /// <summary>Tunnels the packets for this CIDR to a peer.</summary>
     public static IEnumerable<Flow> EgressFlows(NetworkParameters network, Peer peer, Cidr block, Cookie cookie)
     {
-        // Packets from a tunnel must not be relayed to another peer. Routed networks therefore match only local pods' packets. Within a single
-        // network, the FromTunnel flow drops them.
+        // Packets from a tunnel must not be relayed to another peer. In a routed network, the flow therefore matches only local pods' packets.
+        // In any other network, a flow of higher priority (FlowPriority.Forward.FromTunnel) drops packets from a tunnel.
         var senders = network.IsRouted ? Match.Any.FromSource(PacketSource.Pod).InRoutedNetworks(network) : Match.Any.InNetwork(network);
         return VtepPairs(network, peer).Take(1).Select(pair => Flow(cookie, PipelineTable.Forward, FlowPriority.Forward.Peer, senders.To(block),
             [.. ToPeer(network, pair, peer.Key ?? network.Vni.Value, peer.VtepMacs?[0])]));

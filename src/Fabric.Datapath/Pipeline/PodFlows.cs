@@ -18,6 +18,7 @@ public static class PodFlows
         ArgumentNullException.ThrowIfNull(pod);
         var cookie = new Cookie(FlowKind.Pod, pod.OwnerId);
         var flows = ImmutableArray.CreateBuilder<Flow>();
+        // ActionList.Drop is only the empty list here: a pod without a bandwidth limit gets no meter action.
         flows.Add(Flow(cookie, PipelineTable.Classifier, FlowPriority.Classifier.KnownSource,
             Match.Any.From(pod.Port),
             [.. pod.Meter is { } meter ? [FlowAction.Meter(meter)] : ActionList.Drop, .. Classify(network, PacketSource.Pod, PipelineTable.SpoofGuard)]));

@@ -62,7 +62,9 @@ public sealed record PlannedFlow(Flow Flow, InternedText Text)
     public static PlannedFlow Of(Flow flow) => new(flow, InternedText.Of(flow.ToString()));
 }
 
-/// <summary>The difference between what is programmed and a plan.</summary>
+/// <summary>The difference between the programmed flows and a plan.</summary>
+/// <param name="Owners">The entities, such as ports and tunnels, whose flows may have changed.</param>
+/// <param name="Plan">All desired flows, by owner.</param>
 public sealed record FlowChange(
     ImmutableArray<PlannedFlow> Removed,
     ImmutableArray<PlannedFlow> Added,

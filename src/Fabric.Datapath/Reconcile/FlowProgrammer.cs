@@ -75,7 +75,7 @@ internal sealed class FlowProgrammer(
         var sent = time.GetUtcNow();
         // If Open vSwitch refused an owner's flows, its groups are sent when those are retried.
         var missing = dump.MissingGroups with { Set = dump.MissingGroups.Set.RemoveAll(g => _refused.Contains(g.Owner)) };
-        // If a repair is refused, the pass fails, and the resynchronization that follows isolates the refusal.
+        // If a repair is refused, the pass fails, and the resynchronization that follows finds the refused flows and sends the rest.
         if (repairDrift && !(comparison.IsEqual && missing.Set.IsEmpty))
             await ovs.ChangeFlowsAsync(comparison.ToRemove, [.. comparison.Missing.Select(f => f.Flow), .. dump.Learned], missing.Change, cancellationToken);
         else if (!dump.Learned.IsEmpty)

@@ -13,7 +13,7 @@ namespace Fabric.Datapath.Reconcile;
 internal sealed class FlowSender(ISwitch ovs, FlowPlan planner)
 {
     /// <param name="plan">The desired flows by owner: the port, peer or other entity that they belong to.</param>
-    /// <returns>The refused parts. The flows of the pods that they block are not installed either. All removals have taken effect.</returns>
+    /// <returns>The refused parts. A pod whose policy flows were refused loses its own flows too. All removals have taken effect.</returns>
     /// <exception cref="SwitchException">The session failed, and it is not known what took effect.</exception>
     public async Task<ImmutableArray<RefusedPart>> SendAsync(
         ImmutableArray<Flow> removed, ImmutableArray<Flow> added, PlannedGroups groups, Plan plan, CancellationToken cancellationToken)

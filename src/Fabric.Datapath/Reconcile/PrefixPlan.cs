@@ -28,6 +28,7 @@ public sealed class PrefixPlan<TPath>(string source, Func<Peer, TPath, Cidr, IEn
         _lastInputs = (prefixes, state.Tunnels, paths);
         foreach (var node in prefixes.Nodes.Union(_peers.Keys).ToList())
         {
+            // A tunnel with a key of its own goes to a node that runs another CNI plugin. Such a peer gets no flows here.
             if (state.Tunnels.GetValueOrDefault(node) is { Key: null } tunnel && prefixes.ForNode(node) is { IsEmpty: false } peerPrefixes)
                 plan = PlanPeer(plan, tunnel, pathOf(paths, tunnel), peerPrefixes);
             else if (_peers.Remove(node))

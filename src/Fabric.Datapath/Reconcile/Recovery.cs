@@ -50,8 +50,8 @@ public sealed class Recovery(NodeProjection projection, IEntityHost host, IKerne
     }
 
     /// <summary>
-    /// Releases addresses and port numbers whose attachment does not exist. A crash between the pool's append and the port's leaves these only if the
-    /// port has no record of the request, and so would never release them.
+    /// Releases addresses and port numbers whose attachment does not exist. A port releases its own allocations, also after a crash, so this finds only
+    /// those of a port that has no record of its request.
     /// </summary>
     private void ReleaseLeakedAllocations(NodeState state, Causation? cause)
     {

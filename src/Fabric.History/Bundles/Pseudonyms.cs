@@ -7,8 +7,8 @@ namespace Fabric.History;
 
 /// <summary>Replaces names and addresses by pseudonyms. They are deterministic for a key, and can't be reversed without it.</summary>
 /// <remarks>
-/// Two addresses with a common prefix keep one of the same length, so subnets stay subnets (as Crypto-PAn does it; Xu and others, 2002). The first 8
-/// bits of an IPv4 address and its last 8 stay (IPv6: 16 and 64), so that private networks and gateways are still recognised.
+/// If two addresses share a prefix, their pseudonyms share one of the same length, so subnets stay subnets (as in Crypto-PAn; Xu and others, 2002). The
+/// first 8 and last 8 bits of an IPv4 address are unchanged (IPv6: the first 16 and last 64), so that private networks and gateways are still recognised.
 /// </remarks>
 public sealed class Pseudonyms(byte[] key)
 {

@@ -18,7 +18,7 @@ public sealed partial class Redaction(Pseudonyms pseudonyms) : IJournalRewriter
 {
     private const string CausePrefix = "cause: ", GenericKind = "name";
 
-    /// <summary>The number of digits between two colons of an IPv6 address.</summary>
+    /// <summary>The maximum number of digits between two colons of an IPv6 address.</summary>
     private const int MaxGroupLength = 4;
 
     private readonly Dictionary<string, string> _replacements = new(StringComparer.Ordinal);
@@ -132,7 +132,7 @@ public sealed partial class Redaction(Pseudonyms pseudonyms) : IJournalRewriter
     private string RedactCookie(Match match)
     {
         var bits = ulong.Parse(match.Groups["bits"].Value, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture);
-        // The bridge's own flows keep their cause unless its name is replaced.
+        // Keep a foreign cookie. Also keep that of a bridge or gateway flow, unless its owner's name has a pseudonym.
         if (!Cookie.TryRead(bits, out var cookie) || cookie.Kind is FlowKind.Bridge or FlowKind.Gateway && !_causeIds.ContainsKey((long)cookie.OwnerId))
             return match.Value;
         var cause = _causeIds.GetValueOrDefault((long)cookie.OwnerId, pseudonyms.MapTextId((long)cookie.OwnerId) & (long)Cookie.MaxOwnerId);

@@ -121,7 +121,7 @@ public sealed class AddressCauses(NodeHistory history)
             : $"{address} is outside the cluster: it is neither a pod address nor a node's tunnel endpoint";
     }
 
-    /// <summary>Describes the reserved addresses of a pod CIDR: the first three and the last (docs/reference/pod-network.md).</summary>
+    /// <summary>Describes the reserved addresses of a pod CIDR: the first three and, in IPv4, the last (docs/reference/pod-network.md).</summary>
     private static string? ReservedRole(ImmutableArray<Cidr> blocks, IpAddress address)
     {
         foreach (var block in blocks.Where(b => b.Contains(address)))

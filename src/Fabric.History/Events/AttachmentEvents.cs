@@ -36,7 +36,10 @@ internal sealed class AttachmentEvents(INodeJournal journal, EventQuery query, E
         return found.Values.TakeLast(query.Limit);
     }
 
-    /// <summary>Finds the feature events that the pod's CNI ADD waits for. The first one predates the pod's interface.</summary>
+    /// <summary>
+    /// Finds the feature events that the pod's CNI ADD waits for, such as policy updates. They can be older than the pod's interface, so the search has no
+    /// lower bound.
+    /// </summary>
     private async Task<IEnumerable<EventEnvelope>> FindFeatureEventsAsync(long through, CancellationToken cancellationToken)
     {
         if (query.Pod?.Split('/') is not [_, var name])

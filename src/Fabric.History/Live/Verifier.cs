@@ -20,6 +20,7 @@ public sealed class Verifier(string journal, string database, string runDirector
     {
         // Don't look up the event behind each difference in the first pass: its differences are never shown, and a lookup may scan the whole journal.
         var (result, delay) = await CompareAsync(withCauses: false, cancellationToken);
+        // Some features journal a change only after they have applied it. Wait for those events before comparing again.
         if (delay > TimeSpan.Zero && !result.Differences.IsEmpty)
             await Task.Delay(delay, time, cancellationToken);
         for (var passes = 1; passes < MaxPasses && !result.Differences.IsEmpty; passes++)

@@ -18,6 +18,7 @@ internal sealed class SnapshotInterval
 {
     private const int EventsPerCheckpoint = 16;
 
+    /// <summary>The event names by manifest. Node-local details, such as flow changes and allocations, are left out, and so are never replayed.</summary>
     private static readonly FrozenDictionary<string, string> s_names =
         NodeEvents.Catalog.Declarations.Where(e => !e.IsDetail).ToFrozenDictionary(e => e.Manifest, e => e.Name, StringComparer.Ordinal);
 
@@ -47,7 +48,7 @@ internal sealed class SnapshotInterval
         var firstCopies = await history.ReadAtPositionsAsync([.. copies.Values.Select(stream => stream[0])], cancellationToken);
         foreach (var (index, stream) in copies.Values.Index())
         {
-            // Earlier formats store a feature's events as copies too.
+            // Copies of other streams, such as a feature's, can change the state, so all of their events are replayed.
             if (firstCopies is { } read && decoder.Decode(read[index]) is ClusterEventObserved
                 { Source.Kind: Membership.PersistenceKind or PodCidr.PersistenceKind or VtepMesh.PersistenceKind })
                 interval._copies.Add(stream);

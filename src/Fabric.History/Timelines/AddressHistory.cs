@@ -69,7 +69,7 @@ public sealed class AddressHistory(NodeHistory history)
 /// <param name="From">Null if retention has dropped the allocation event.</param>
 /// <param name="To">Null if the attachment still holds it.</param>
 /// <param name="ReleaseReason">Why the address was released; null if it was not.</param>
-/// <param name="WasQuarantined">Whether the address's quarantine was cut short because the pool was exhausted.</param>
+/// <param name="WasQuarantined">Whether the address was assigned during its quarantine: the pod requested it, or no other address was free.</param>
 public sealed record AddressAllocationPeriod(PersistenceId Pool, AttachmentId Attachment, ObjectRef? Pod, DateTimeOffset? From, long? FromOrdering,
     DateTimeOffset? To, long? ToOrdering, [property: JsonPropertyName("why")] string? ReleaseReason,
     [property: JsonPropertyName("endedRest")] bool WasQuarantined)

@@ -63,7 +63,7 @@ public static class RuleReplay
                         new VerdictFlip(timeline.History, timeline.Node, e, last, current, nodes.Replace(timeline.Node, before), nodes, false)));
             }
         }
-        // The reason for a drop can change while the flow stays the same.
+        // The reason for a drop can change without a flow change, which the loop above skips. So trace the failing packets again in the final state.
         foreach (var (packet, outcomes) in results.Where(result => !result.Value[^1].Exchange.IsAnswered))
             outcomes[^1] = outcomes[^1] with { Exchange = await simulator.SimulateAsync(VerdictReplay.NodesOf(timelines), packet, cancellationToken) };
         return results;

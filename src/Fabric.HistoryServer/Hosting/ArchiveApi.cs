@@ -39,7 +39,9 @@ internal sealed partial class ArchiveApi(SegmentCatalog catalog, SegmentReceiver
         return context.Response.WriteAsJsonAsync(new AdminError(error.Message, null, null, []), AdminJson.Default.AdminError, null, context.RequestAborted);
     }
 
-    /// <param name="hidesErrors">True for a namespace-scoped user, who must not see storage errors: they may name other namespaces' keys.</param>
+    /// <param name="hidesErrors">
+    /// Replaces the text of every error. True for a namespace-scoped user, because a storage error may name other namespaces' keys.
+    /// </param>
     public async Task HandleAsync(HttpContext context, bool hidesErrors = false)
     {
         var (request, isUpload) = (context.Request, HttpMethods.IsPut(context.Request.Method));
