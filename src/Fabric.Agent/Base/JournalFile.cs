@@ -14,7 +14,7 @@ public static class JournalFile
         string path, long incarnation, TimeProvider time, ILogger log)
     {
         if (SqliteLibrary.Current.Warning is { } warning)
-            log.LogWarning("{Problem}", warning);
+            log.LogWarning("the SQLite library in use has a known bug: {Reason}", warning);
         // The incarnation grows with each start of the agent, so only the first start expects no file.
         var isMissing = incarnation > 1 && !File.Exists(path);
         try

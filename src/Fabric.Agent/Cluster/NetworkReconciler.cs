@@ -127,14 +127,14 @@ public sealed class NetworkReconciler(
         return true;
     }
 
-    /// <summary>A pod gets the uplink's MTU only during its ADD, so the uplink must be there first.</summary>
+    /// <summary>Waits for the uplink: the host interface that connects the network to a LAN. A pod gets the uplink's MTU only during its ADD.</summary>
     private async Task<AskResult?> WaitForUplinkAsync(NetworkHandle handle, CancellationToken cancellationToken)
     {
         if (Uplinks is null)
             return null;
         var network = handle.Joined.Network;
         if (await Uplinks.WaitForUplinkAsync(network, cancellationToken) is { } reason)
-            return new AskResult.Unavailable($"this node's interface is not connected to network {network} yet: {reason}");
+            return new AskResult.Unavailable($"this node's uplink to the LAN of network {network} is not connected yet: {reason}");
         handle.Joined = handle.Joined with { Uplink = projection.State.Networks.GetValueOrDefault(network)?.Uplink };
         return null;
     }
@@ -227,7 +227,7 @@ public sealed class NetworkReconciler(
         }
         await blocks.WhenAppliedAsync();
         if (!IsUsable(network))
-            return new AskResult.Unavailable($"network {network} is being joined");
+            return new AskResult.Unavailable($"this node is still joining network {network}");
         log.LogInformation("this node's address blocks in network {Network} are {Blocks}", network, string.Join(", ", granted.Blocks));
         return null;
     }

@@ -49,8 +49,8 @@ public sealed class PodCidrReconciler(
 
         void Report(AskResult result)
         {
-            if (result is not AskResult.Replied)
-                log.LogWarning("the assigned pod CIDR {Cidrs} could not be applied on this node: {Reason}", string.Join(", ", cidrs), result);
+            if (StoreRequest.FailureOf(result) is { } failure)
+                log.LogWarning("the assigned pod CIDR {Cidrs} could not be applied on this node: {Reason}", string.Join(", ", cidrs), failure);
         }
     }
 
@@ -92,7 +92,7 @@ public sealed class PodCidrReconciler(
             if (await host.AskAsync(pool, new AddressPool.Command.Close("the node is drained and its agent is stopping"),
                     new AskContext(CorrelationId.None, LeaveTimeout)) is not AskResult.Replied and var result)
             {
-                log.LogWarning("this node's pod CIDR can't be released: {Reason}", result);
+                log.LogWarning("this node's pod CIDR can't be released: {Reason}", StoreRequest.FailureOf(result));
                 return false;
             }
         }
@@ -123,7 +123,8 @@ public sealed class PodCidrReconciler(
             return;
         var e = new NodeEvent.AttachmentsStranded([.. stranded.Select(s => s.Attachment)], cidrs,
             stranded.All(s => s.Pod is not null) ? [.. stranded.Select(s => s.Pod!)] : null);
-        log.LogWarning("{Problem}", e.Describe());
+        log.LogWarning("attachments have addresses outside of {Cidrs}, and other nodes can't reach them until their pods are recreated: {Pods}",
+            string.Join(", ", cidrs), e.Pods is { } pods ? string.Join(", ", pods) : string.Join(", ", e.Attachments));
         host.Tell(AgentLifecycle.Id(node.Options.NodeName), new AgentLifecycle.Record(e), correlation, cause);
     }
 }

@@ -1,4 +1,4 @@
-using Fabric.Actors;
+using Fabric.Agent.Cluster;
 using Fabric.Agent.CniSpec;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
@@ -22,8 +22,8 @@ internal sealed class GarbageCollector(NodeProjection projection, Detacher detac
         var failures = new List<string>();
         foreach (var (attachment, result) in detachments)
         {
-            if (await result is not AskResult.Replied)
-                failures.Add($"{attachment}: {await result}");
+            if (StoreRequest.FailureOf(await result) is { } failure)
+                failures.Add($"{attachment}: {failure}");
         }
         foreach (var plugin in plugins)
             await plugin.OnGarbageCollectedAsync(stale);

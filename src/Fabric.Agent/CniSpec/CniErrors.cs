@@ -71,12 +71,13 @@ public static class CniErrors
         "new pods can't be attached, and existing pods may have lost connectivity: " + reason,
         correlation);
 
-    /// <summary>100: the node's block of the network has no free address.</summary>
+    /// <summary>100: the node's block (its part of the network's subnet) has no free address.</summary>
     /// <param name="cause">Names the block and how many of its addresses are held.</param>
     public static CniError PoolExhausted(NetworkName network, string cause, CorrelationId correlation) => Create(
         CniErrorCode.PoolExhausted,
         $"network {network} has no free address left on this node, {cause}; "
-            + "delete pods, or create a PodIPPool with overflow: true (a virtual network grows after fabric upgrade finalize)",
+            + "delete pods, or create a PodIPPool with overflow: true. "
+            + "In a virtual network, a node gets further address blocks only once the upgrade is final (fabric upgrade finalize)",
         correlation);
 
     /// <summary>101: the bridge has no working port for the pod.</summary>

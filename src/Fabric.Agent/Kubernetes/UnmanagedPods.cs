@@ -40,7 +40,10 @@ public sealed class UnmanagedPods(Func<IEnumerable<PodSummary>?> pods, ILogger<U
             var attachedByName = attached.ToLookup(p => (p.Namespace, p.Name));
             _found = [.. current.Where(p => p.HasPodNetwork && !attachedByName[(p.Namespace, p.Name)].Any(p.IsFor))];
             if (!_found.IsEmpty)
-                log.LogWarning("{Problem}", Describe([.. _found.Select(p => $"{p.Namespace}/{p.Name}")])!);
+            {
+                log.LogWarning("these pods are older than the agent's installation and have no network: {Pods}; recreate them",
+                    Abbreviate([.. _found.Select(p => $"{p.Namespace}/{p.Name}")]));
+            }
         }
         else if (!_found.IsEmpty)
         {
@@ -52,6 +55,8 @@ public sealed class UnmanagedPods(Func<IEnumerable<PodSummary>?> pods, ILogger<U
 
     /// <summary>The message about these pods for the operator; null if there are none.</summary>
     public static string? Describe(ImmutableArray<string> names) => names.IsEmpty ? null
-        : $"these pods are older than the agent's installation and have no network: {string.Join(", ", names.Take(10))}"
-            + $"{(names.Length > 10 ? $" and {names.Length - 10} more" : "")}; recreate them";
+        : $"these pods are older than the agent's installation and have no network: {Abbreviate(names)}; recreate them";
+
+    private static string Abbreviate(ImmutableArray<string> names) =>
+        $"{string.Join(", ", names.Take(10))}{(names.Length > 10 ? $" and {names.Length - 10} more" : "")}";
 }

@@ -210,7 +210,7 @@ internal static class JournalFile
         if (!header[..Math.Min(read, 16)].SequenceEqual("SQLite format 3\0"u8[..Math.Min(read, 16)]))
             throw Damaged(path, $"it is not an SQLite database: it begins with {FormatBytes(header[..Math.Min(read, 16)])}");
         if (read < HeaderBytes)
-            throw Damaged(path, $"it is truncated: {file.Length} bytes are less than a header");
+            throw Damaged(path, $"it is truncated: {file.Length} bytes where an SQLite header alone takes {HeaderBytes}");
         int pageBytes = BinaryPrimitives.ReadUInt16BigEndian(header[16..]);
         var expected = BinaryPrimitives.ReadUInt32BigEndian(header[28..]) * (pageBytes == 1 ? 65536L : pageBytes);
         file.Refresh();
