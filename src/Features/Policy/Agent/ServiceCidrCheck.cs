@@ -8,8 +8,8 @@ namespace Fabric.Policy.Agent;
 
 /// <summary>Checks whether the cluster's Service addresses are within <c>--service-cidr</c>.</summary>
 /// <remarks>
-/// Connections to these addresses are evaluated after the host has chosen an endpoint. An isolated pod can't reach a Service outside that range, unless a
-/// rule allows the Service's own address.
+/// Policies evaluate a connection to that range after the host has chosen an endpoint. Outside it they see the ClusterIP, so an isolated pod can't reach
+/// such a Service unless a rule allows that address.
 /// </remarks>
 internal sealed class ServiceCidrCheck(
     IKubernetesApi api, ImmutableArray<Cidr> configured, TimeProvider time, ILogger<ServiceCidrCheck> log, Func<double> jitter)
@@ -44,10 +44,14 @@ internal sealed class ServiceCidrCheck(
     {
         var before = Fault;
         ImmutableArray<Cidr> outside = [.. actual.Where(r => !configured.Any(g => g.Contains(r)))];
+        var (configuredText, outsideText) = (string.Join(',', configured), string.Join(", ", outside));
         Fault = outside.IsEmpty ? null
-            : $"--service-cidr is {string.Join(',', configured)}, but the cluster's Services use {string.Join(", ", outside)}, "
+            : $"--service-cidr is {configuredText}, but the cluster's Services use {outsideText}, "
                 + "which pods isolated by a network policy can't reach: correct --service-cidr";
         if (Fault is not null && Fault != before)
-            log.LogWarning("{Problem}", Fault);
+        {
+            log.LogWarning("--service-cidr is {Configured}, but the cluster's Services use {Outside}, "
+                + "which pods isolated by a network policy can't reach: correct --service-cidr", configuredText, outsideText);
+        }
     }
 }

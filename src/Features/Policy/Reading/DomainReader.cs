@@ -7,7 +7,7 @@ namespace Fabric.Policy;
 /// <summary>Reads the domain names of one policy. An invalid name allows nothing.</summary>
 internal sealed class DomainReader(ProblemList problems)
 {
-    /// <summary>The API allows 25 names in a list. Each name adds a conjunction to its pods' flows.</summary>
+    /// <summary>The limit per policy, because each name adds a conjunction to its pods' flows. The API's own limit is 25 names per list.</summary>
     public const int MaxNames = 1000;
 
     private const string Field = $"metadata.annotations[{PolicyReader.EgressDomains}]";
@@ -37,7 +37,8 @@ internal sealed class DomainReader(ProblemList problems)
     {
         if (!policy.IsolatesEgress)
         {
-            problems.Add(new PolicyProblem("spec.policyTypes", "", $"must include Egress, or the annotation {PolicyReader.EgressDomains} has no effect"));
+            problems.Add(new PolicyProblem("spec.policyTypes", policy.IsolatesIngress ? "[Ingress]" : "",
+                $"must include Egress, or the annotation {PolicyReader.EgressDomains} has no effect"));
             return policy;
         }
 

@@ -55,7 +55,7 @@ internal sealed class ObjectField(string path, JsonElement value, ProblemList pr
         }
         var length = value.GetArrayLength();
         if (length > max)
-            problems.Add(new PolicyProblem(path, $"a list of {length}", $"Fabric takes the first {max}: split the policy"));
+            problems.Add(new PolicyProblem(path, $"a list of {length}", $"Fabric uses only the first {max}: split the policy"));
         return [.. value.EnumerateArray().Take(max).Select((item, index) => new ObjectField($"{path}[{index}]", item, problems))];
     }
 

@@ -21,7 +21,7 @@ public static partial class PolicyManifest
         if (Text(o, "apiVersion") is var version && version != kind.ApiVersion)
             problems.Add(new PolicyProblem("apiVersion", version, $"must be {kind.ApiVersion}, which is the {kind.Kind} that Fabric enforces"));
         foreach (var unknown in o.EnumerateObject().Select(f => f.Name).Except(["apiVersion", "kind", "metadata", "spec", "status"]))
-            problems.Add(new PolicyProblem(unknown, "there", "there is no such field; it may belong in spec. Known fields: apiVersion, kind, metadata, spec"));
+            problems.Add(new PolicyProblem(unknown, "set", "there is no such field; it may belong in spec. Known fields: apiVersion, kind, metadata, spec"));
         var metadata = ReadMetadata(new ObjectField("metadata", Field(o, "metadata"), problems), kind.IsNamespaced ? ns : null);
         JsonElement? spec = Field(o, "spec") is { ValueKind: not JsonValueKind.Undefined } given ? given : null;
         if (spec is null)

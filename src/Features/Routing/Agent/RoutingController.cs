@@ -63,7 +63,7 @@ internal sealed class RoutingController(NodeParameters node, NodeProjection proj
         if (bridge.DirectMtuBytes != mtu)
             return await SetDirectMtuAsync(bridge, mtu);
         await gateway.WhenAppliedAsync(cancellationToken);
-        // Meanwhile another feature may release the MTU overhead that it had reserved.
+        // Raises the pods' MTU from either old value: meanwhile another feature, such as encryption, may have released the bytes that it had reserved.
         if (_journal.State.Mode == RoutingMode.Tunnel && !(await pods.ChangeAsync(bridge.MtuBytes, mtu, IsOnDefaultNetwork, cancellationToken)
             && await pods.ChangeAsync(bridge.MtuBytes + bridge.ReservedBytes, mtu, IsOnDefaultNetwork, cancellationToken)))
             return null;
@@ -118,7 +118,7 @@ internal sealed class RoutingController(NodeParameters node, NodeProjection proj
     private void SetFault(string? fault)
     {
         if (fault is not null && fault != Fault)
-            log.LogWarning("direct routing: {Problem}", fault);
+            log.LogWarning("direct routing: {Reason}", fault);
         Fault = fault;
     }
 }

@@ -34,7 +34,7 @@ internal sealed class ApiServerAddressCheck(ImmutableArray<Cidr> serviceCidrs, F
     {
         var fault = FindFault();
         if (fault is not null && fault != Fault)
-            log.LogWarning("{Problem}", fault);
+            log.LogWarning("the check of the API server's address failed: {Reason}", fault);
         Fault = fault;
     }
 

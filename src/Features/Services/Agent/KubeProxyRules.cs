@@ -19,6 +19,9 @@ internal sealed class KubeProxyRules(Func<string?> find, TimeProvider time, ILog
 
     private const string NatChain = "KUBE-SERVICES";
 
+    private const string RulesFound = "rules of kube-proxy are on this node, and keep translating the node's connections to ClusterIPs even after "
+        + "kube-proxy has stopped and the endpoints are gone; without kube-proxy, remove them: ";
+
     // Why the last check failed.
     private string? _checkError;
 
@@ -71,7 +74,7 @@ internal sealed class KubeProxyRules(Func<string?> find, TimeProvider time, ILog
     private static string IptablesCleanup(string variant) => string.Join("; ",
         new[] { "iptables", "ip6tables" }.Select(tool => $"{tool}-{variant}-save | grep -v KUBE- | {tool}-{variant}-restore"));
 
-    /// <summary>Reads the rules as iptables-legacy does. Querying a table that does not exist would make the kernel load it.</summary>
+    /// <summary>Reads the nat table as iptables-legacy does, but only if it exists: a query would make the kernel load it.</summary>
     private static bool IsInLegacyTables(string family)
     {
         var names = $"/proc/thread-self/net/{family}_tables_names";
@@ -93,11 +96,9 @@ internal sealed class KubeProxyRules(Func<string?> find, TimeProvider time, ILog
 
     private void Report(string? commands)
     {
-        var fault = commands is null ? null
-            : "rules of kube-proxy are on this node, and keep translating the node's connections to ClusterIPs even after kube-proxy has stopped and the "
-                + $"endpoints are gone; without kube-proxy, remove them: {commands}";
+        var fault = commands is null ? null : RulesFound + commands;
         if (fault is not null && fault != Fault)
-            log.LogWarning("{Problem}", fault);
+            log.LogWarning(RulesFound + "{Commands}", commands);
         else if (fault is null && Fault is not null)
             log.LogInformation("kube-proxy's rules have been removed from this node");
         Fault = fault;

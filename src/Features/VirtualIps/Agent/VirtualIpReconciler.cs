@@ -35,7 +35,7 @@ internal sealed class VirtualIpReconciler(
             var wanted = watch.FilterAnnounceable(assignments.State is { } state ? announcer.Select(state, self) : Announced);
             if (wanted.IsEmpty && Announced.IsEmpty)
                 await _wake.WaitAsync(cancellationToken);
-            // Another node may own them by now, so this node must not announce them again.
+            // After a start or a pause, another node may own the addresses, so they are not announced until a probe round has completed.
             else if (!wanted.IsEmpty && !watch.IsUpToDate)
                 await _wake.WaitAsync(RetryAfter, time, cancellationToken);
             else
@@ -88,7 +88,7 @@ internal sealed class VirtualIpReconciler(
     private void SetFault(KernelException? fault)
     {
         if (fault is not null && fault.Message != Fault)
-            log.LogWarning("{Problem}", fault.Message);
+            log.LogWarning("this node failed to {Operation}: {Reason}", fault.Operation, fault.Message);
         Fault = fault?.Message;
     }
 }

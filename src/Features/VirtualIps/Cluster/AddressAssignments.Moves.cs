@@ -15,7 +15,7 @@ public sealed partial class AddressAssignments
 
     private const int MaxNamed = 5;
 
-    private const string NoNodeReason = "no node may announce virtual IPs";
+    private const string NoNodeReason = "no node is eligible to announce it";
 
     /// <summary>The required moves, as one event for each reason.</summary>
     /// <param name="state">Already excludes the nodes that have failed or are no longer eligible.</param>
@@ -40,7 +40,7 @@ public sealed partial class AddressAssignments
             var to = load.LeastLoaded(address, candidates);
             var details = sync?.Details.GetValueOrDefault(address);
             var reason = to is not null ? DescribeMove(state, sync, before, candidates, details?.MoveReason)
-                // Only a command with details knows why the list is empty.
+                // Only a Sync with details says why there are no candidates, so without details the stored reason stays.
                 : details is null && candidates is { IsEmpty: true } && before is { Candidates.IsEmpty: true } ? before.Reason
                 : details?.UnassignedReason ?? DescribeUnassigned(state, candidates);
             if (before is not null && to is null && before.Node is null && before.Reason == reason && !IsChanged(address, before, candidates))
@@ -81,7 +81,8 @@ public sealed partial class AddressAssignments
             return "its Service has externalTrafficPolicy Local, and no eligible node has an endpoint";
         var possible = state.Nodes.Where(n => candidates?.Contains(n) != false).ToList();
         var named = string.Join(", ", possible.Take(MaxNamed).Select(n => $"{n} ({state.Failed[n].Reason})"));
-        return possible.Count == 0 ? NoNodeReason : $"it failed on {named}{(possible.Count > MaxNamed ? $" and {possible.Count - MaxNamed} more" : "")}";
+        return possible.Count == 0 ? NoNodeReason
+            : $"every eligible node has failed: {named}{(possible.Count > MaxNamed ? $" and {possible.Count - MaxNamed} more" : "")}";
     }
 
     private static bool IsSame(ImmutableArray<NodeName>? a, ImmutableArray<NodeName>? b) =>

@@ -122,7 +122,7 @@ internal sealed class AddressObjectWriter(IKubernetesApi api, NodeName node, Tim
         catch (KubernetesException e) when (!e.IsTransient)
         {
             // Its namespace is being deleted, or this agent may not write Events.
-            log.LogWarning("the Event about the pending address of {Holder} could not be written: {Reason}", claim.Owner, e.Message);
+            log.LogWarning("the Event about the pending address of {Owner} could not be written: {Reason}", claim.Owner, e.Message);
         }
         _pending[uid] = pending with { IsReported = true };
         return null;
