@@ -9,7 +9,10 @@ public sealed class PolicyLayout : IFeatureTables
     /// <summary>Lets other features inspect the packets that egress rules drop. It forwards nothing.</summary>
     public const PipelineTable EgressDeniedTable = (PipelineTable)101;
 
-    /// <summary>reg7[0..15]: the lookup round in IngressPolicy, from 0. Overlapping rules are in different rounds; a miss resubmits with the next.</summary>
+    /// <summary>
+    /// reg7[0..15]: the round, which counts the packet's lookups in the table IngressPolicy from 0. Overlapping rules match in different rounds, and a
+    /// miss resubmits the packet with the next round.
+    /// </summary>
     public static Subfield IngressRound { get; } = OxmField.Registers[7][0, 15];
 
     /// <summary>reg7[16..31]: the same for EgressPolicy.</summary>

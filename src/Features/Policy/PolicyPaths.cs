@@ -8,7 +8,7 @@ public static class PolicyPaths
 
     /// <summary>
     /// For other agents. Takes <c>set</c> once for each set of peer addresses, as NAME or NAME@DIGEST, and <c>for=all</c> if only the leader may respond.
-    /// Streams <see cref="PolicyPeersLine"/>s (NDJSON).
+    /// The digest identifies the members that the caller already has. Streams <see cref="PolicyPeersLine"/>s (NDJSON).
     /// </summary>
     public const string PolicyPeers = "/v1/policy-peers";
 

@@ -30,7 +30,10 @@ public sealed record RoutingChanged(RoutingMode Mode, ImmutableArray<PeerRoute> 
 /// <param name="Reason">Why it is not direct; null if it is.</param>
 public sealed record PeerRoute(NodeName Peer, Cidr PodCidr, PathKind Kind, string? Reason)
 {
-    /// <summary>Whether the peer's additional pod ranges take the direct path too. It must be in this node's subnet, as routers may not know them.</summary>
+    /// <summary>
+    /// Whether the peer's IP pool blocks (routed prefixes) take the direct path too. For that the peer must be in this node's subnet, because routers may
+    /// not know these blocks.
+    /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool CarriesPrefixes { get; init; }
 

@@ -2,7 +2,7 @@ using Fabric.Messages;
 
 namespace Fabric.Routing;
 
-/// <summary>The MACs by which bridge and host mark frames on the gateway device. The userspace datapath has no packet mark.</summary>
+/// <summary>The MACs by which bridge and host mark frames on the gateway device, because the userspace datapath has no packet mark.</summary>
 public static class RoutingMacs
 {
     /// <summary>The source of packets between this node's pods and a peer's that travel without encapsulation, in both directions.</summary>

@@ -9,7 +9,7 @@ public static class FrontendGroups
     public static IEnumerable<GroupDescription> For(ServiceFrontend frontend, ServiceScope scope)
     {
         ArgumentNullException.ThrowIfNull(frontend);
-        // A group has the same number and buckets regardless of the address by which it is reached.
+        // A group depends only on its policy, so each policy's group is built as if it were the ClusterIP's.
         return IsExternal(frontend, scope)
             ? PoliciesOf(frontend, scope).SelectMany(
                 policy => ServiceGroups.For(frontend with { InternalPolicy = policy, Addresses = frontend.Addresses[..1] }))

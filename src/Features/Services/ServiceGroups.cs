@@ -19,7 +19,7 @@ public static class ServiceGroups
     /// </summary>
     private const int MaxBuckets = 520;
 
-    // Up to this many hash values, one Open vSwitch datapath flow serves all connections with the same value.
+    // The number of hash values that a group aims for. Up to this many, one datapath flow serves all connections with the same value.
     private const int HashValues = 128;
 
     private static readonly Subfield s_zone = OxmField.Registers[CoreRegisters.Zone][0, 15];
@@ -94,7 +94,7 @@ public static class ServiceGroups
         ImmutableArray<ServiceEndpoint> endpoints = [.. frontend.EndpointsFor(policy)];
         if (endpoints.IsEmpty && !frontend.DropsWithoutEndpoints(policy))
             return [[FlowAction.Load(ServiceLayout.Refused, 1), Track]];
-        // A pod's dropped attempt leaves a conntrack entry, as with kube-proxy, so that flow records have it.
+        // The packet is dropped. A pod's attempt is committed to conntrack first, as with kube-proxy, so that flow records show it.
         if (endpoints.IsEmpty)
             return [frontend.InternalPolicy == TrafficPolicy.Local ? [s_commit] : ActionList.Drop];
         return frontend.AffinitySeconds == 0

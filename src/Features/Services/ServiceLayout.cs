@@ -53,10 +53,10 @@ public sealed class ServiceLayout : IFeatureTables
     /// <summary>reg0[11]: the packet has been looked up in the Services' zone without translation (<c>ServiceLookupFlows</c>).</summary>
     public static Subfield LookedUp { get; } = OxmField.Registers[0][11, 11];
 
-    /// <summary>reg0[12]: the packet has been through <c>SourcePortFlows</c>.</summary>
+    /// <summary>reg0[12]: the packet has been checked for a source port clash after DNAT (<c>SourcePortFlows</c>).</summary>
     public static Subfield PortChecked { get; } = OxmField.Registers[0][12, 12];
 
-    /// <summary>reg0[13]: a fragment that is not to a Service has been through <c>UserspaceFragmentFlows</c>.</summary>
+    /// <summary>reg0[13]: the fragments of a datagram that is not to a Service have been released again (<c>UserspaceFragmentFlows</c>).</summary>
     public static Subfield Reordered { get; } = OxmField.Registers[0][13, 13];
 
     /// <summary>reg9: the number of the client's session affinity endpoint; 0: none.</summary>

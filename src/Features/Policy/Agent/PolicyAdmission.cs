@@ -21,7 +21,7 @@ internal sealed class PolicyAdmission(
     /// <summary>How long an ADD waits to learn which policies select its pod.</summary>
     private static readonly TimeSpan LookupTimeout = TimeSpan.FromSeconds(2);
 
-    /// <summary>Raised when new information may be available.</summary>
+    /// <summary>Raised when the policies may have been read, or found to be forbidden.</summary>
     private readonly ChangeSignal _changed = new();
 
     /// <summary>Pods whose ADD arrived before all policies were known, by <see cref="PodPolicies.Key"/>.</summary>
@@ -32,7 +32,7 @@ internal sealed class PolicyAdmission(
 
     private readonly Dictionary<string, ImmutableSortedDictionary<string, string>> _namespaces = new(StringComparer.Ordinal);
 
-    /// <summary>Whether a pod was closed since the API last answered a pod request.</summary>
+    /// <summary>Whether the warning about closed pods was logged since the API last answered a pod request. It is logged once per outage.</summary>
     private bool _hasWarned;
 
     /// <summary>Whether all policies, namespaces and pods of the node have been read once.</summary>
@@ -56,7 +56,7 @@ internal sealed class PolicyAdmission(
             Close(pod, reason);
     }
 
-    /// <summary>Called when new information may be available.</summary>
+    /// <summary>Wakes the ADDs that wait for the policies to be read.</summary>
     public void Recheck() => _changed.Raise();
 
     public void MarkSynced()
@@ -176,8 +176,8 @@ internal sealed class PolicyAdmission(
     private static string UnknownPoliciesReason(string pods) => $"it is not known which policies select pod {pods}";
 
     /// <summary>
-    /// Requests attached pods with unknown labels until the labels are known. The watch usually delivers them first, but it never reports a container
-    /// without a Pod.
+    /// Fetches from the API the attached pods whose labels are unknown, until cancelled. The watch usually delivers them first, but it never reports a
+    /// container without a Pod.
     /// </summary>
     public async Task FetchUnknownPodsAsync(KnownPods knownPods, Action onFetched, CancellationToken cancellationToken)
     {

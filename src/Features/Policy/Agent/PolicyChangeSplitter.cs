@@ -41,12 +41,13 @@ internal static class PolicyChangeSplitter
     {
         foreach (var set in change.Sets)
         {
-            // A new set may be empty.
+            // A new set without members still needs an entry, which creates it.
             if (set.Added.IsEmpty && set.Removed.IsEmpty)
                 yield return (set.Set.Length + 40, part => part with { Sets = part.Sets.Add(set) });
             var removed = set.Removed.Chunk(MaxPeersPerPart).Select(peers => Piece(peers, part => WithPeers(part, set.Set, [], [.. peers])));
             var added = set.Added.Chunk(MaxPeersPerPart).Select(peers => Piece(peers, part => WithPeers(part, set.Set, [.. peers], [])));
-            // Adding a peer to a rule allows more, but adding a Service endpoint allows less, because that endpoint must be allowed too.
+            // The restricting half comes first. For a rule's peers that is the removal. For a Service it is the addition, because a connection to a
+            // Service is allowed only if all its endpoints are.
             foreach (var piece in ServiceSets.IsServiceSet(set.Set) ? added.Concat(removed) : removed.Concat(added))
                 yield return piece;
 

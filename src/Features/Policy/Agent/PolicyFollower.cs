@@ -54,6 +54,7 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
     private readonly AsyncSignal _wake = new();
     private readonly ChangeSignal _writeCompleted = new();
 
+    /// <summary>The selectors whose members this node subscribes to.</summary>
     private ImmutableSortedSet<PeerSelector> _followed = [];
 
     /// <summary>The most recently added selectors in <see cref="_followed"/>, and when they were added.</summary>
@@ -74,7 +75,7 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
     private string? _fault;
 
     /// <param name="projection">Must be loaded.</param>
-    /// <param name="peerSource">The source of peers if this agent is not the leader. If null, the agent watches all pods itself.</param>
+    /// <param name="peerSource">Asks the leader for the members of peer sets. If null, this agent watches all pods itself.</param>
     /// <param name="jitter">Returns a new number from 0 to 1 on each call.</param>
     internal PolicyFollower(IKubernetesApi api, KnownPods pods, NodeOptions options, NodeProjection projection, IEntityHost host,
         IPeerSource? peerSource, TimeProvider time, ILoggerFactory loggers, Func<double> jitter)
@@ -121,7 +122,7 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
         init => _objects.Listener = value;
     }
 
-    /// <summary>Serves the peers to other agents.</summary>
+    /// <summary>The members of peer sets, which this agent also serves to other agents.</summary>
     internal SharedPeers Peers => _peers;
 
     public AuditedPolicies GetAuditedPolicies() => _policies.GetAuditedPolicies();
@@ -224,7 +225,7 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
             _admission.Recheck();
             _localPods.SyncWithPorts(_projection.State);
             UpdateNodes();
-            // With unknown labels, it would look as if no policy selected the pod.
+            // The first sync also waits for the labels of all local pods: without them, it would look as if no policy selected a pod.
             if (!_admission.HasSynced && _objects.HaveSynced(_journal.State) && _knownPods.All is not null && !_localPods.PodsWithoutLabels.Any())
             {
                 _admission.MarkSynced();
@@ -373,7 +374,7 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
 
     private void UpdateFollowedSelectors()
     {
-        // Services that are already known add their endpoints to the followed sets.
+        // A loop, because the initial members of a list of Services add further selectors, one for each Service's endpoints.
         while (!ReferenceEquals(_followed, _policies.FollowedSelectors))
         {
             var @new = _policies.FollowedSelectors.Except(_followed);

@@ -8,6 +8,7 @@ namespace Fabric.Policy.Agent;
 /// <param name="follower">Null if policies are off.</param>
 internal sealed class PolicyMetrics(NodeReader reader, PolicyStatistics? statistics = null, PolicyFollower? follower = null) : IMetricSource
 {
+    /// <summary>The counters at the last call. A pod's default-deny counter has rule 0, and a Deny rule's counter has an empty pod name.</summary>
     private Dictionary<(uint Rule, PodDirection Pod), long>? _dropped;
 
     public static Histogram ChangeSeconds(NodeMetrics metrics) => metrics.Histogram("fabric_policy_change_seconds",

@@ -53,6 +53,7 @@ public sealed class PolicyRoutes(EventLoop loop, NodeReader reader, IPolicyDryRu
     {
         try
         {
+            // With for=all, only the leader may respond.
             var leaderOnly = request["for"] == "all";
             if (Follower is null || !await loop.RunAsync(() => Follower.Peers.ServeAsync(
                     TakeSets(request), leaderOnly, lines => Task.Run(() => WriteAsync(lines)), request.Aborted)))
@@ -67,7 +68,7 @@ public sealed class PolicyRoutes(EventLoop loop, NodeReader reader, IPolicyDryRu
         {
             foreach (var line in lines)
                 await request.WriteAsync(line, PolicyResultJson.Default.PolicyPeersLine);
-            // An initial empty line signals that more lines will follow.
+            // With nothing to send yet, an empty line tells the caller that the subscription was accepted.
             if (lines.Count == 0)
                 await request.Context.Response.BodyWriter.WriteAsync("\n"u8.ToArray(), request.Aborted);
         }
@@ -83,7 +84,8 @@ public sealed class PolicyRoutes(EventLoop loop, NodeReader reader, IPolicyDryRu
             await request.WriteAsync(line, PodIndexJson.Default.PodIndexLine);
     }
 
-    /// <summary>Parses the requested sets, then clears the query, which would stay in memory during the response. A leader serves over 100,000 sets.</summary>
+    /// <summary>Parses each requested set, NAME or NAME@DIGEST, where the digest identifies the members that the caller already has.</summary>
+    /// <remarks>Clears the query, which would stay in memory during the response. A leader serves over 100,000 sets.</remarks>
     private static ImmutableSortedDictionary<string, string?> TakeSets(AdminRequest request)
     {
         var sets = ImmutableSortedDictionary.CreateBuilder<string, string?>(StringComparer.Ordinal);
@@ -133,7 +135,7 @@ public sealed class PolicyRoutes(EventLoop loop, NodeReader reader, IPolicyDryRu
     /// <exception cref="PolicyDryRunException">The body is not JSON, or a policy is invalid.</exception>
     private static async Task<ImmutableArray<PolicyDefinition>> ReadPoliciesAsync(HttpContext context, string ns, CancellationToken cancellationToken)
     {
-        // No other request has a body.
+        // The limit is set for this request alone, because no other route takes a body.
         if (context.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } limit)
             limit.MaxRequestBodySize = MaxPolicyBytes;
         try
@@ -143,7 +145,7 @@ public sealed class PolicyRoutes(EventLoop loop, NodeReader reader, IPolicyDryRu
             if (body.Length == 0)
                 return [];
             using var json = JsonDocument.Parse(body.GetBuffer().AsMemory(0, (int)body.Length));
-            // The policies keep references into the document.
+            // Cloned, because the policies keep references into the document, which is disposed here.
             var root = json.RootElement.Clone();
             var all = root.ValueKind == JsonValueKind.Object && root.TryGetProperty("items", out var items) && items.ValueKind == JsonValueKind.Array
                 ? items.EnumerateArray().ToArray() : [root];

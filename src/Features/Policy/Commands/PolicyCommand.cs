@@ -26,7 +26,7 @@ internal sealed class PolicyCommand(CommonOptions common)
     public static Command Create(CommonOptions common, Action<Command, string[]> setExamples) => new PolicyCommand(common).Create(setExamples);
 
     /// <summary>Converts the arguments of <c>kubectl fabric policy test</c> into arguments for the agent's node, and reads the files locally.</summary>
-    /// <returns>The policies for standard input; null if the arguments stay unchanged, because they name no file or are invalid.</returns>
+    /// <returns>The new arguments, and the policies to send as standard input; null if the arguments name no file or are invalid.</returns>
     /// <exception cref="CommandException">A file can't be read or is invalid.</exception>
     public static async Task<(string[] Arguments, byte[] Input)?> TakeFilesAsync(string[] arguments)
     {
@@ -79,7 +79,7 @@ internal sealed class PolicyCommand(CommonOptions common)
         if (names.Length == 0 && deleted.Length == 0)
             throw new CommandException(ExitCode.Usage, "name the policies: -f FILE, or --delete NAME");
         var files = await PolicyFiles.ReadAsync(names, ns, cancellationToken);
-        // The agent always queries all nodes.
+        // --all-nodes is accepted but changes nothing, because the agent always queries all nodes.
         using var agent = common.Connect(parsed, allowAllNodes: true);
         var (raw, result) = await PolicyTestRequest.SendAsync(agent, files, deleted, ns, cancellationToken, common.Team);
         if (common.IsJson(parsed))

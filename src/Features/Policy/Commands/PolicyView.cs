@@ -103,7 +103,7 @@ internal static class PolicyView
 
     private static string? Number(long? count) => count?.ToString(CultureInfo.InvariantCulture);
 
-    /// <summary>The number in <c>ingress[12]</c>.</summary>
+    /// <summary>A rule's index in its policy: 12 for <c>ingress[12]</c>.</summary>
     private static int RuleIndexOf(string part) => part.IndexOf('[', StringComparison.Ordinal) is > 0 and var at
         && int.TryParse(part.AsSpan(at + 1).TrimEnd(']'), CultureInfo.InvariantCulture, out var index) ? index : 0;
 }

@@ -33,7 +33,7 @@ public sealed class LoadBalancerIndex
 
     public bool Contains(IpAddress address) => _addresses.Contains(address);
 
-    /// <summary>The connections to LoadBalancer IPs that may be translated to this one.</summary>
+    /// <summary>The connections to LoadBalancer IPs that may be translated to the given connection.</summary>
     public IEnumerable<ConnectionTuple> OriginsOf(ConnectionTuple connection)
     {
         if (_ports.IsEmpty || connection.Port == 0)

@@ -89,6 +89,7 @@ public sealed class PolicyEvaluator(PolicyState state)
     ];
 
     /// <summary>The order in which the flows evaluate the rules of a tier: the first match decides, and counts the packet.</summary>
+    /// <remarks>Among rules of equal order, the rank mirrors the flows' priorities, which depend on the kind of rule.</remarks>
     private static (int Order, int Rank, uint Id) SortKeyOf(PolicyRule rule, AppliedRule applied) => rule switch
     {
         { Tier: not PolicyTier.NetworkPolicy } => (rule.Order, rule.MatchesAll || rule.HasNamedPorts ? 1 : 0, rule.Id),
@@ -105,13 +106,14 @@ public sealed class PolicyEvaluator(PolicyState state)
     private bool Matches(PolicyRule rule, AppliedRule applied, ConnectionTuple connection) =>
         MatchesPort(rule, applied, connection) && MatchesPeer(rule, connection, anyPort: false);
 
+    /// <summary>For a rule with a domain name: the connections to LoadBalancer IPs that may have been translated to the given one.</summary>
     private IEnumerable<ConnectionTuple> OriginsFor(PolicyRule rule, ConnectionTuple connection) =>
         rule.Domain is not null && NamesOf is not null ? LoadBalancers.OriginsOf(connection) : [];
 
     private PolicyRule? FindAdminAddressRule(ImmutableArray<(PolicyRule Rule, AppliedRule Applied)> rules, ConnectionTuple connection) =>
         rules.FirstOrDefault(r => r.Rule is { Tier: PolicyTier.Admin, Domain: null } && Matches(r.Rule, r.Applied, connection)).Rule;
 
-    /// <summary>Whether evaluation reaches a rule, given that this Admin-tier rule matches too.</summary>
+    /// <summary>Whether evaluation reaches a rule, given the first Admin-tier rule that matches the same address; null if there is none.</summary>
     private static bool IsReached(PolicyRule rule, PolicyRule? admin) => admin is null or { Action: PolicyAction.Accept }
         || (rule.Tier == PolicyTier.Admin ? rule.Order < admin.Order : admin.Action == PolicyAction.Pass);
 

@@ -10,7 +10,7 @@ public static class PolicyRemedy
     /// <summary>A placeholder for a peer whose labels the user may not see. A rule for it selects its whole namespace.</summary>
     public static PodInfo AnyPodOf(string ns) => new(ns, "", Workloads.ParseSelector(null), [], []);
 
-    /// <returns>Null unless the peer is from <see cref="AnyPodOf"/>.</returns>
+    /// <returns>Null unless the peer is from <see cref="AnyPodOf"/>, which has an empty name.</returns>
     public static string? WarningFor(PodInfo? peer) => peer is { Name: "" }
         ? $"the rule allows all pods of namespace {peer.Namespace}: to narrow it, ask that namespace's team for a podSelector"
         : null;
@@ -71,7 +71,7 @@ public static class PolicyRemedy
             : For(verdict);
     }
 
-    /// <summary>The remedy for a LoadBalancer IP of this cluster, where a rule for the address would depend on the Service proxy.</summary>
+    /// <summary>The remedy for a LoadBalancer IP of this cluster. Whether a rule for the address itself matches depends on the Service proxy.</summary>
     public static string ForLoadBalancer(PolicyVerdict verdict) =>
         $"add a separate rule with the selector and target port of the Service at {verdict.Connection.Target} "
         + $"port {verdict.Connection.Port} to {DescribePolicy(verdict)}";

@@ -7,10 +7,10 @@ namespace Fabric.Policy;
 /// <summary>Evaluates connections from pods to Services before kube-proxy has chosen an endpoint. One is allowed if all endpoints are.</summary>
 /// <remarks>
 /// A packet to a ClusterIP with a pod endpoint returns to the bridge after DNAT, and is evaluated then. A packet to any other endpoint does not return,
-/// and one to a LoadBalancer IP may return masqueraded.
+/// and one to a LoadBalancer IP may return masqueraded, so these must be evaluated before DNAT.
 /// </remarks>
 /// <param name="nodeAddresses">The addresses of the pods' own node, which NetworkPolicies never block.</param>
-/// <param name="serviceCidrs">The bridge forwards connections to other Services in these ranges to the host.</param>
+/// <param name="serviceCidrs">The ClusterIP ranges. Unless a Service is evaluated before DNAT, the bridge passes its connections to the host.</param>
 public sealed class ServiceEvaluator(PolicyEvaluator evaluator, ImmutableArray<IpAddress> nodeAddresses, params ImmutableArray<Cidr> serviceCidrs)
 {
     /// <summary>Evaluates as a node's bridge does.</summary>

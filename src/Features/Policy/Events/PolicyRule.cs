@@ -30,8 +30,8 @@ public sealed record PolicyRule(
     public bool LogsDrops { get; init; }
 
     /// <summary>
-    /// The <see cref="DomainPattern"/> that is its only peer; null for any other rule. <see cref="Peers"/> is empty then, so a release without this field
-    /// allows nothing.
+    /// The <see cref="DomainPattern"/> that is its only peer; null for any other rule. A rule with a domain has empty <see cref="Peers"/>, so it allows
+    /// nothing in an earlier release that ignores this field.
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     [Redact(Sensitive.Domain)]

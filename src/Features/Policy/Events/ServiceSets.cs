@@ -10,7 +10,10 @@ public static class ServiceSets
     public const string ServiceCidrs = "addresses of services";
 
     /// <summary>The LoadBalancer IPs and ports that have endpoints.</summary>
-    /// <remarks>The leader of an earlier release serves this name as an empty set. With any other name, it would refuse the whole subscription.</remarks>
+    /// <remarks>
+    /// The name has the form of an endpoint set, so that a leader of an earlier release serves it as an empty set. That leader would refuse the whole
+    /// subscription for a name that it can't parse.
+    /// </remarks>
     public const string LoadBalancers = $"{EndpointsPrefix}0.0.0.0/0";
 
     private const string EndpointsPrefix = "endpoints of ";

@@ -22,7 +22,7 @@ internal sealed class PolicyTrace : ITraceStep
             return null;
         if (flow.Match.Find(OxmField.ConjId) is { } id && node.State.Policies.Rules.TryGetValue((uint)id.Value, out var rule))
             return rule.ToString();
-        // A rule for all peers and ports is a single flow, which does not contain the rule id.
+        // A rule for all peers and ports is a single flow without the rule id, so the rule is found by evaluating the policies.
         return TracedVerdicts.DirectionOf(flow.Table) is { } direction ? ends?.EvaluatePolicies(node.State, direction)?.Rule?.ToString() : null;
     }
 

@@ -173,17 +173,17 @@ public sealed class PeerIndex
     }
 
     /// <param name="pod">The pod with only the addresses that it owns; null if it was deleted.</param>
-    private void StorePod(string name, string podName, PodInfo? pod)
+    private void StorePod(string namespaceName, string podName, PodInfo? pod)
     {
-        var ns = GetOrAddNamespace(name);
+        var ns = GetOrAddNamespace(namespaceName);
         var old = ns.Get(podName);
         if (pod is null)
             ns.Remove(podName);
         else
             ns.Set(pod);
-        Replace(name, ns.Labels, old, pod);
+        Replace(namespaceName, ns.Labels, old, pod);
         if (pod is null)
-            RemoveIfEmpty(name, ns);
+            RemoveIfEmpty(namespaceName, ns);
     }
 
     private void Replace(string ns, ImmutableSortedDictionary<string, string> labels, PodInfo? old, PodInfo? @new)

@@ -29,7 +29,7 @@ public sealed class PeerSelector : IEquatable<PeerSelector>, IComparable<PeerSel
 
     private PeerSelector(string services) => (_text, Ports, Attachments) = (services, [], []);
 
-    /// <summary>The Services that a node must know in order to evaluate connections to them.</summary>
+    /// <summary>The ClusterIPs and ports with endpoints outside the pod network. Policies evaluate connections to them before DNAT.</summary>
     public static PeerSelector NonPodServices { get; } = new(ServiceSets.NonPodServices);
 
     /// <inheritdoc cref="ServiceSets.LoadBalancers"/>

@@ -26,7 +26,7 @@ internal static partial class PeerSelectorText
         var labels = SelectorText.ReadLabels(match.Groups["labels"].Value);
         if (match.Groups["kind"].Value == "nodes")
         {
-            // Nodes have no namespaces, named ports or attachments.
+            // The group "only" matches the parts that only pods have: namespaces, named ports, a block and attachments.
             return match.Groups["only"].Success ? throw InvalidSelector(text) : PeerSelector.Nodes(labels);
         }
         var selector = PeerSelector.Pods(match.Groups["namespace"] is { Success: true, Value: var ns }

@@ -9,7 +9,7 @@ namespace Fabric.Policy;
 /// <remarks>An invalid part allows nothing, whether it is a peer, a port, or a whole rule with invalid lists.</remarks>
 internal sealed class NamespacedPolicyReader
 {
-    /// <summary>Each exception can split its block into as many CIDRs as the difference between their prefix lengths.</summary>
+    /// <summary>Limits a policy's <c>except</c> entries, because each can split its block into as many CIDRs as their prefix lengths differ.</summary>
     private const int MaxExceptions = 2000;
     private const int MaxRules = 2000;
     private const int MaxPeers = 2000;

@@ -123,7 +123,7 @@ public sealed class NodePolicies
             _attachments.Remove(attachment);
         foreach (var policy in _policies.Values.Where(p => p.Definition.Attachments is not null).ToList())
             Replace(policy.Definition);
-        // Policies for other attachments to the same network depend on the networks of the pod's own attachments.
+        // A pod with this attachment is affected even by policies for other attachments, because IsAttachedTo compares their networks.
         foreach (var pod in _pods.InScope(PodScope.All).Where(pod => pod.Pod?.Networks.ContainsKey(attachment) == true))
             Recompute(pod);
     }

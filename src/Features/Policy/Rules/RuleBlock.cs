@@ -5,8 +5,8 @@ namespace Fabric.Policy;
 
 /// <summary>An IP block as a peer of a rule.</summary>
 /// <remarks>
-/// On the default network, a node's own addresses determine whether it is in the block, regardless of the address in its packets. If the block covers none
-/// of them, the address in the packets counts, as it does for a pod.
+/// Users name a node by its own addresses, but its packets to and from pods carry an address in its pod CIDR. So on the default network, the node's own
+/// addresses determine whether it is in the block. If the block covers none of them, the address in the packets counts, as it does for a pod.
 /// </remarks>
 internal sealed class RuleBlock : IEquatable<RuleBlock>
 {

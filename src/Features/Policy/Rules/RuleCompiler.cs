@@ -10,7 +10,7 @@ internal static class RuleCompiler
 {
     /// <param name="network">Null: the default network.</param>
     /// <param name="attachments">The policy's NetworkAttachmentDefinitions for the network; empty for the default network.</param>
-    /// <param name="allAttachments">All attachments for the network: a peer that is not selected by labels may use any of them.</param>
+    /// <param name="allAttachments">All attachments for the network. Named ports of peers that are not selected by labels are looked up on all.</param>
     public static IEnumerable<NodeRule> Compile(
         PolicyDefinition policy, NetworkName? network, ImmutableArray<string> attachments, ImmutableArray<string> allAttachments)
     {

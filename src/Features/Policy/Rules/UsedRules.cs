@@ -88,7 +88,8 @@ internal sealed class UsedRules
         return ([.. changed.OrderBy(r => r.Id)], [.. removed.Order()]);
     }
 
-    /// <summary>A domain's conntrack label. Labels outlive their rules, so it depends only on the name, and lies above all ids, which are reused.</summary>
+    /// <summary>A domain's conntrack label.</summary>
+    /// <remarks>Connections keep a label after its rule is gone, and rule ids are reused. So it depends only on the name, and is greater than any id.</remarks>
     private static uint LabelOf(string domain) => BinaryPrimitives.ReadUInt32BigEndian(SHA256.HashData(Encoding.UTF8.GetBytes(domain))) | ~MaxId;
 
     /// <summary>The used rules that are known to be in the journal's state, and the state's remaining rules.</summary>

@@ -15,7 +15,7 @@ internal sealed class PathProber(IDirectNetwork network, TimeProvider time)
 
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(1), MinInterval = TimeSpan.FromSeconds(2);
 
-    /// <summary>At most 20 probes a second, however large the cluster is.</summary>
+    /// <summary>Spreads the repeated probes so that about 20 paths are probed per second, however large the cluster is.</summary>
     private static readonly TimeSpan IntervalPerPath = TimeSpan.FromMilliseconds(50);
 
     /// <summary>A new peer has this long to set up its side before its path counts as failed.</summary>

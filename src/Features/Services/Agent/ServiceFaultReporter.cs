@@ -45,7 +45,7 @@ internal sealed class ServiceFaultReporter(IKubernetesApi api, NodeName node, Fu
             }
             catch (KubernetesException e) when (e.Fault is ApiFault.NotFound or ApiFault.Invalid)
             {
-                // There are EndpointSlices without a Service.
+                // EndpointSlices may exist without their Service, and then there is no object for the Event.
             }
             catch (KubernetesException e)
             {

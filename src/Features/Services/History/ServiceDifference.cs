@@ -76,7 +76,7 @@ internal sealed class ServiceDifference : IJournalDiffSource
         return causes;
     }
 
-    /// <summary>Removes the differences that the event explains from the pending set. A frontend that was replaced may have new endpoints too.</summary>
+    /// <summary>Removes the differences that the event explains from the pending set. An event with a whole frontend explains its endpoints too.</summary>
     private static List<string> TakeExplained(Dictionary<string, HashSet<string>> unexplained, ServicesChanged e)
     {
         var explained = new List<string>();

@@ -26,7 +26,7 @@ internal sealed class ServiceTrace : ITraceStep, IDryRunSource
     public bool IsAffectedBy(IEvent e, PastNode before, PastNode after, Exchange last, PacketQuery query) =>
         e is ServicesChanged change && TracedService.IsChangedBy(change, last.Service, query);
 
-    /// <summary>One pod of each family connects to each Service.</summary>
+    /// <summary>The packets that a dry run checks: one from a local pod of each IP family to each Service port's ClusterIP.</summary>
     public IEnumerable<PacketQuery> PacketsOf(NodeState state, string stateDirectory)
     {
         IpAddress[] clients = [.. state.Ports.Values.Where(p => p.IsDesired).SelectMany(p => p.Addresses).Select(a => a.Address).DistinctBy(a => a.IsV6)];

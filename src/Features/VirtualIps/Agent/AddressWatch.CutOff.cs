@@ -31,7 +31,7 @@ internal sealed partial class AddressWatch
             _lastVerified = null;
             return false;
         }
-        // A node that probes this one may be down, or the store unavailable, for a long time.
+        // Rate-limited, because a node that probes this one may be down, or the store unavailable, for a long time.
         if (isStateFresh && _lastVerified is { } last && last.Unresponsive.SetEquals(unresponsive) && time.GetElapsedTime(last.At) < VerifyInterval)
             return false;
         if (!await VerifyOwnershipAsync([.. probed], cancellationToken) && (mayBeIsolated || _isCutOff))

@@ -26,7 +26,7 @@ internal sealed partial class AddressWatch(
     /// <summary>A watched node that does not respond for this long loses its addresses.</summary>
     private static readonly TimeSpan FailureTimeout = TimeSpan.FromMilliseconds(2_500);
 
-    /// <summary>The same timeout if there are other hosts and none of them responds either. This node may be the one that is cut off.</summary>
+    /// <summary>The longer timeout for when no other host responds either, because this node may be the one that is cut off.</summary>
     private static readonly TimeSpan IsolatedFailureTimeout = TimeSpan.FromSeconds(6);
 
     private static readonly TimeSpan ReportTimeout = TimeSpan.FromSeconds(2);
@@ -86,10 +86,11 @@ internal sealed partial class AddressWatch(
 
     private async Task ProbeRoundAsync(CancellationToken cancellationToken)
     {
-        // An agent that has just started may not reach the store, and uses the peers in its journal.
+        // Until the assignments have been read from the store, the peers in the node's journal are used.
         var nodes = assignments.State?.ReadyNodes() ?? [.. projection.State.Tunnels.Keys];
         var (probers, watched) = (ProbeRing.ProbersOf(self, nodes), ProbeRing.ProbedBy(self, nodes));
-        // A node that loses one peer needs a reply from another to rule out a fault of its own.
+        // This node probes the nodes that probe it (probers), those whose failure it reports (watched), and others up to a minimum: if one peer stops
+        // replying, only a reply from another rules out a fault of this node.
         var probed = probers.Union(watched).ToList();
         probed.AddRange(projection.State.Tunnels.Keys.Where(n => !probed.Contains(n)).Take(MinProbedPeers - probed.Count));
         await _liveness.ProbeAsync(AddressesOf(probed), ProbeTimeout, cancellationToken);
@@ -125,7 +126,7 @@ internal sealed partial class AddressWatch(
         if (reason == WithdrawReason)
             return;
         WithdrawReason = reason;
-        // A first start takes a few seconds to set up the bridge.
+        // No warning before Open vSwitch has connected once, because a first start takes a few seconds to set up the bridge.
         if (reason is null)
             log.LogInformation("this node can announce virtual IPs again");
         else if (_wasOvsConnected)

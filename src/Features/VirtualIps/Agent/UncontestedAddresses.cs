@@ -10,7 +10,7 @@ internal static class UncontestedAddresses
     {
         // A node that has failed, is joining or is drained can become eligible again at any time.
         var otherCandidates = state.Nodes.Union(state.Ineligible.Where(b => b.Value != AddressCandidates.ExcludeLabelReason).Select(b => b.Key)).Remove(node);
-        // An address's candidates change when endpoints move. If several nodes are unreachable, this node is probably isolated, and its list stale.
+        // With several other nodes it keeps none: it is probably the isolated one, and its candidate lists, which follow the endpoints, may be stale.
         return otherCandidates.Count > 1 ? [] : state.AddressesOn(node).Where(address => !otherCandidates.Any(state.ByAddress[address].IsCandidate));
     }
 }

@@ -84,8 +84,8 @@ internal static class AddressAllocator
         address == request.Preferred || state.Allocations.ContainsKey(address) ? null : request.Published.GetValueOrDefault(address);
 
     /// <summary>
-    /// Whether an owner must release an address that it shares with an incompatible owner. externalTrafficPolicy Local restricts the nodes, so its user
-    /// releases it; if both have it, the later one does.
+    /// Whether an owner must release an address that it shares with an owner that may need it on another node. The owner with externalTrafficPolicy Local
+    /// releases it, because that policy restricts the nodes. If both have the policy, the one that got the address later does.
     /// </summary>
     private static bool MustRelease(State state, IpAddress address, Command.AllocateIp request)
     {

@@ -68,7 +68,7 @@ public sealed class ClusterAddresses : IReplicatedEntity<ClusterAddresses.State>
         }
 
         /// <param name="Address">
-        /// Null if the owner has lost its shared address, because another owner uses one of its new ports. It may request a new one.
+        /// Null if the owner has lost its address, because it can no longer share it with the other owners. It may request a new one.
         /// </param>
         public sealed record IpAllocated(IpAddress? Address) : Reply;
 

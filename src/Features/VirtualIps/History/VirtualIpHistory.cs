@@ -14,7 +14,7 @@ internal sealed class VirtualIpHistory : ITraceStep, IAddressSource, IStateLoade
     public async Task<IEnumerable<AddressFinding>> ExplainAsync(NodeHistory history, IpAddress address, PastState past, CancellationToken cancellationToken) =>
         await new VirtualIpCauses(history).ExplainAsync(address, past.Moment, cancellationToken);
 
-    /// <summary>The packet ends at the announcing node, unless a later feature translates it there.</summary>
+    /// <summary>A packet to a virtual IP ends at the announcing node, unless a later trace step, such as that of Services, continues it.</summary>
     public Destination Resolve(Destination destination, ImmutableArray<PastNode> nodes, PacketQuery query) =>
         VirtualIpTarget.Find(nodes, query) is not { } target ? destination
             : destination with

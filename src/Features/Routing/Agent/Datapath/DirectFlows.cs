@@ -22,14 +22,14 @@ public static class DirectFlows
         ArgumentNullException.ThrowIfNull(network);
         var (gateway, cookie) = (network.Gateway!, new Cookie(RoutingFeature.FlowKind, ownerId));
         yield return Flow(cookie, PipelineTable.Classifier, RoutingPriority.Classifier.UnknownDirect, FromUnderlay(gateway));
-        // A probe (a ping that tests the direct path) must test both directions, so a reply through the tunnel does not count.
+        // A probe (a ping that tests the direct path) must test both directions, so replies through the tunnel are dropped.
         foreach (var gatewayIp in gateway.PodCidrs.Select(GatewayEndpoint.GatewayOf))
         {
             var tunneled = Match.Any.From(network.TunnelPort).InNetwork(network).To(gatewayIp);
             yield return Flow(cookie, PipelineTable.Forward, RoutingPriority.Forward.TunneledProbe,
                 gatewayIp.IsV6 ? tunneled.Icmp6().IcmpV6Type(EchoReplyV6) : tunneled.Icmp().IcmpType(EchoReply));
         }
-        // The host's own packets enter and leave by the same port.
+        // The host's own packets to peers enter and leave by the gateway port, which OpenFlow allows only with IN_PORT.
         yield return Flow(cookie, PipelineTable.Output, RoutingPriority.Output.DirectFromHost,
             Match.Any.From(gateway.Port).Reg(RegisterLayout.OutPort, gateway.Port.Value).Reg(RoutingLayout.Direct, 1), FlowAction.ToInPort);
     }
@@ -52,6 +52,7 @@ public static class DirectFlows
         Send(network, Match.Any.From(GatewayEndpoint.GatewayOf(localCidr)).To(GatewayEndpoint.GatewayOf(peerCidr)), ownerId);
 
     /// <summary>Sends packets from any local pod to the destinations of <see cref="ToNeighbor"/>. A conjunction avoids a flow for each pair.</summary>
+    /// <param name="routed">The ranges of IP pools. Their blocks (routed prefixes) are routed to nodes in addition to the pod CIDRs.</param>
     public static IEnumerable<Flow> FromRoutedCidrs(NetworkParameters network, IEnumerable<Cidr> routed, ulong ownerId) =>
     [
         .. network.Gateway!.PodCidrs.Concat(routed).Select(source => Clause(1, Match.Any.InNetwork(network).From(source), ownerId)),

@@ -8,13 +8,14 @@ namespace Fabric.Routing.Agent;
 
 /// <summary>The nftables table that forwards other nodes' directly routed (unencapsulated) pod packets from this node's interfaces to the bridge.</summary>
 /// <remarks>
-/// Routing could not do that. It delivers packets for the gateway's own addresses to the host, although they may be replies that the bridge must translate.
+/// Kernel routes can't do that: they deliver packets for the gateway's own addresses to the host, although these may be replies that the bridge must
+/// translate.
 /// </remarks>
 internal static class DirectIngress
 {
     public const string Table = "netdev fabric-direct";
 
-    /// <summary>The interfaces that may have a route to peers. An unnumbered uplink has only a link-local address.</summary>
+    /// <summary>The interfaces that may have a route to peers: those with any address, because an unnumbered uplink has only a link-local one.</summary>
     public static IEnumerable<string> DevicesOf(RouteNetlink host)
     {
         var addressed = host.ListAddresses().Select(address => address.LinkIndex).ToHashSet();

@@ -22,7 +22,8 @@ internal sealed class DirectRules(BridgeEvent.BridgeConfigured bridge, int? host
     /// <summary>The ranges that local pods may have addresses from. The bridge drops direct packets to other nodes' parts of them.</summary>
     public static IEnumerable<Cidr> LocalRanges(BridgeEvent.BridgeConfigured bridge) => bridge.PodCidrs.Concat(bridge.RoutedCidrs ?? []);
 
-    // The bridge tracks these packets. The host must not translate them again, and sees only one direction of their connections.
+    // Direct and oversize packets bypass the host's conntrack: the bridge tracks them, and the host must not translate them again and sees only one
+    // direction of their connections. The set @cluster has the cluster CIDRs.
     public void WriteChains(StringBuilder text, NodeRulesetSpec spec)
     {
         var spoofed = LocalRanges(bridge).Select(cidr =>
@@ -59,7 +60,10 @@ internal sealed class DirectRules(BridgeEvent.BridgeConfigured bridge, int? host
     private string ExemptProbes(Cidr cidr) =>
         $"oifname {Gateway} {FamilyOf(cidr)} saddr {GatewayEndpoint.GatewayOf(cidr)} {(cidr.IsV6 ? "icmpv6" : "icmp")} type echo-request accept";
 
-    /// <summary>Masquerades pod traffic to nodes even with masquerading off: the node would reply through its bridge, which has not seen the request.</summary>
+    /// <summary>
+    /// Masquerades pod traffic to the nodes' tunnel endpoint addresses (the set @vteps), even with masquerading off. Otherwise the other node would reply
+    /// through its bridge, which has not seen the request.
+    /// </summary>
     private string MasqueradeToNodes(Cidr cidr) =>
         $"oifname != {Gateway} {FamilyOf(cidr)} saddr {cidr} {FamilyOf(cidr)} daddr @vteps{SuffixOf(cidr)} masquerade";
 }

@@ -21,7 +21,7 @@ internal sealed record RoutingHostSetup(
 
     public static HostSetupFactory CreateFactory()
     {
-        // Cached, because it is needed on every state change, and a cluster may have thousands of peers.
+        // AreAllDirect is cached, because it is needed on every state change, and a cluster may have thousands of peers.
         (object? Routing, object? Tunnels, object? Bridge, bool AreAllDirect) cache = default;
         return state =>
         {

@@ -8,7 +8,10 @@ using static Fabric.Datapath.Reconcile.FlowPlan;
 
 namespace Fabric.Routing.Agent;
 
-/// <summary>The flows of direct routing: two for each pod CIDR and routed prefix of a peer. A node that only tunnels has none.</summary>
+/// <summary>
+/// The flows of direct routing, which accept and send unencapsulated packets for each pod CIDR and routed prefix (an IP pool's block) of a peer. A node
+/// that only tunnels has none.
+/// </summary>
 /// <remarks>Not thread-safe; lives on the event loop.</remarks>
 internal sealed class RoutingPlan : IFlowSource
 {

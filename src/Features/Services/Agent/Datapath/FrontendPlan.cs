@@ -52,7 +52,7 @@ internal sealed class FrontendPlan(
         return changed.ToImmutable();
     }
 
-    /// <summary>A ClusterIP rejects its other ports while it has a frontend. If kube-proxy also runs, that is left to kube-proxy.</summary>
+    /// <summary>Counts a ClusterIP's frontends. While it has any, a flow rejects its other ports, unless kube-proxy also runs and does that.</summary>
     private void UpdatePortCount(ServiceFrontend? frontend, int delta, Plan.Builder plan)
     {
         if (scope != ServiceScope.All || frontend?.Addresses[0].Address is not { } address || _hostAddresses.Contains(address))

@@ -4,10 +4,10 @@ using Fabric.Messages;
 
 namespace Fabric.Services.Agent;
 
-/// <summary>The addresses and ports outside the Service CIDRs that the host forwards to the bridge. Pod-network endpoints are never listed.</summary>
+/// <summary>The host's DNAT mappings for node ports, external IPs and LoadBalancer IPs. They lead into the bridge, and list no pod-network endpoint.</summary>
 /// <remarks>
-/// A host-network endpoint must see the source addresses of external clients if its Service requires that. Its replies bypass the bridge, so their requests
-/// bypass it too. Not thread-safe; lives on the event loop.
+/// One exception keeps the client's address for externalTrafficPolicy Local: if all local endpoints are on the host network, their replies bypass the
+/// bridge, so the mapping leads straight to one of them. Not thread-safe; lives on the event loop.
 /// </remarks>
 internal sealed class HostMappings
 {

@@ -56,7 +56,8 @@ public static class HostServiceFlows
                 FlowAction.Load(ServiceLayout.HostReply, 0),
                 FlowAction.Ct(zone: ServiceLayout.ServiceZone, table: (byte)ServiceLayout.SourceTable, nat: NatAction.Existing),
             ];
-            // The host sends "port unreachable" from one of its own addresses, and would drop a packet that arrives with that source.
+            // An ICMP error gets the SNAT address as its source. The host sends "port unreachable" from one of its own addresses, and would drop a
+            // packet that arrives with that source.
             if (!v6)
             {
                 Add(ServiceLayout.SourceTable, ServicePriority.ServiceSource.Error, reply.CtState(CtStates.Rel | CtStates.Rpl | CtStates.Trk),
@@ -70,7 +71,7 @@ public static class HostServiceFlows
             Add(ServiceLayout.SourceTable, ServicePriority.ServiceSource.ToHost, family, ToHost(network.VirtualMac));
             var translated = host.Reg(RegisterLayout.Translated, 1);
             Commit(translated.CtState(CtStates.New | CtStates.Trk));
-            // As in ServiceFlows: an earlier connection with these addresses and ports may have taken a different path.
+            // Updates the mark of a conntrack entry that is left from an earlier connection with these addresses and ports, but not to a Service.
             Commit(translated.CtState(CtStates.Est | CtStates.Trk, CtStates.Rpl).Reg(ServiceLayout.CtToService, 0));
         }
 
@@ -99,6 +100,7 @@ public static class HostServiceFlows
             FlowAction.SetField(OxmField.EthSrc, sender.Bits), FlowAction.SetField(OxmField.EthDst, gateway.Mac.Bits), FlowAction.ToInPort,
         };
 
+        // Mark 3: from the gateway, and to a Service.
         void Commit(Match match) => Add(PipelineTable.Commit, ServicePriority.Commit.HostToService, match, ServiceFlows.CommitWithMark(3));
 
         void Add(PipelineTable table, ushort priority, Match match, params ReadOnlySpan<FlowAction> actions) =>
@@ -163,7 +165,7 @@ public static class HostServiceFlows
         where !network.Gateway!.PodCidrs.Any(block => block.Contains(address))
         select ToLocalPods(new Cidr(address, address.Width), new Cookie(FlowKind.Pod, pod.OwnerId));
 
-    /// <summary>Packets of pods and of the host.</summary>
+    /// <summary>Matches packets of pods and of the host. Their source values differ only in the lowest bit.</summary>
     internal static Match FromPodOrHost(this Match match) => match.Reg(RegisterLayout.SourceHighBits, (uint)PacketSource.Gateway >> 1);
 
     private static ActionList TrackTranslated => [FlowAction.Load(RegisterLayout.Translated, 1), ServiceGroups.Track];

@@ -35,7 +35,7 @@ public static class ServiceFlows
         Add(ServiceLayout.LoadBalanceTable, ServicePriority.ServiceLoadBalance.Affinity,
             Match.Any.Reg(ServiceLayout.HasAffinity, 1), Goto(ServiceLayout.EndpointDnatTable));
         Add(ServiceLayout.LoadBalanceTable, FlowPriority.Default, Match.Any);
-        // The client's previous endpoint no longer exists.
+        // The endpoint that session affinity remembers no longer exists, so another one is chosen.
         Add(ServiceLayout.EndpointDnatTable, FlowPriority.Default, Match.Any,
             FlowAction.Load(ServiceLayout.AffinityEndpoint, 0), FlowAction.Resubmit((byte)ServiceLayout.LoadBalanceTable));
         foreach (var v6 in new[] { false, true })
@@ -71,7 +71,8 @@ public static class ServiceFlows
                 Translate(PipelineTable.Output));
         }
 
-        // A connection with the addresses and ports of an earlier one may have taken a different path, as in BridgeFlows.
+        // Marks whether a connection is to a Service. A connection may reuse the conntrack entry of an earlier one with the same addresses and ports, so
+        // a mark that no longer fits is rewritten.
         void AddCommit(Match family)
         {
             var translated = family.Reg(RegisterLayout.Translated, 1);
@@ -90,6 +91,7 @@ public static class ServiceFlows
     }
 
     /// <summary>Commits the connection with the policy rules that allowed it, and outputs the packet.</summary>
+    /// <param name="mark">Two bits of ct_mark: 1 if the connection comes from the gateway, plus 2 if it is to a Service.</param>
     internal static FlowAction[] CommitWithMark(uint mark) =>
     [
         FlowAction.Ct(commit: true, zoneField: RegisterLayout.Zone, exec:
@@ -100,7 +102,7 @@ public static class ServiceFlows
         Goto(PipelineTable.Output),
     ];
 
-    /// <summary>The flows of one pod. They deliver its hairpin traffic regardless of policies, and change its source port after a clash.</summary>
+    /// <summary>The flows of one pod. They deliver its hairpin traffic regardless of policies, and resolve its source port clashes.</summary>
     public static IEnumerable<Flow> ForPod(NetworkParameters network, PodEndpoint pod)
     {
         ArgumentNullException.ThrowIfNull(network);

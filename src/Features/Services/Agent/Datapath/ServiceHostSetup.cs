@@ -50,7 +50,7 @@ public sealed record ServiceHostSetup(
 
     public void Apply(HostNetwork host, IHostSetup? previous)
     {
-        // The rules have loaded the conntrack module.
+        // The conntrack sysctls exist by now, because the nftables rules have loaded the module.
         if (Mappings is not null)
             host.Sysctls.SizeConntrack(MinConntrackEntries, host.Changes);
         ServiceUdpConntrack.FlushStale(host, this, (previous as ServiceHostSetup)?.Mappings);

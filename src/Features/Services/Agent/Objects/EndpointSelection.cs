@@ -45,7 +45,7 @@ internal static class EndpointSelection
         return [.. chosen];
     }
 
-    /// <summary>The traits that an endpoint must have.</summary>
+    /// <summary>The traits that an endpoint needs under the policy Cluster: ready if any is, and hinted for this node or zone if hints apply.</summary>
     private static EndpointTraits RequiredTraits(IReadOnlyCollection<EndpointTraits> all)
     {
         var (any, every) = (EndpointTraits.None, (EndpointTraits)byte.MaxValue);

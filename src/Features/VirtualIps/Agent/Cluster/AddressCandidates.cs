@@ -55,7 +55,10 @@ internal sealed class AddressCandidates(AddressObservation observed, AddressAssi
         return binding is { Interfaces: null, Ports: null } ? null : binding;
     }
 
-    /// <summary>The nodes with endpoints of all Services with externalTrafficPolicy: Local. A Service that would leave no common node is ignored.</summary>
+    /// <summary>
+    /// The nodes that have an endpoint of each of the address's Services with externalTrafficPolicy: Local; null if any node will do. A Service that would
+    /// leave no common node is ignored.
+    /// </summary>
     private static ImmutableArray<NodeName>? NodesWithEndpoints(List<AddressClaim> claims, bool isV6)
     {
         ImmutableArray<NodeName>? common = null;
@@ -90,7 +93,8 @@ internal sealed class AddressCandidates(AddressObservation observed, AddressAssi
             return nics is null ? "its agent runs an earlier release"
                 : nics.Value.Any(i => i.HasLink && names.Contains(i.Name)) ? null : $"it has no interface {string.Join(" or ", names)} whose link is up";
         }
-        // A pool outside of all subnets is routed to the underlay. A node whose interfaces are unknown keeps its addresses during an upgrade.
+        // Any node may announce an address outside all subnets, because it is routed. A node of an earlier release publishes no interfaces, and stays
+        // eligible so that it keeps its addresses during an upgrade.
         if (subnet is not { } network || nics is null)
             return null;
         var attached = nics.Value.Where(i => i.Subnets.Any(s => s.Contains(network))).ToList();

@@ -100,7 +100,9 @@ public sealed class AddressController(LeaderTerm term, IAddressObjects? source, 
         return null;
     }
 
-    /// <returns>The rejections of each processed claim by uid, plus a null entry for each; and when to continue with the other claims.</returns>
+    /// <returns>
+    /// The rejections by claim uid, and when to continue with the remaining claims. A null entry marks each claim that was processed completely.
+    /// </returns>
     private async Task<(ILookup<string, string?> Refusals, TimeSpan? Retry)> AllocateClaimsAsync(
         ImmutableArray<AddressClaim> claims, CancellationToken cancellationToken)
     {

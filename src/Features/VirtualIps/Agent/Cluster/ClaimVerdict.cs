@@ -23,7 +23,7 @@ internal sealed class ClaimVerdict(AddressClaim claim, ClusterAddresses.State st
     {
         if (claim.Families.IsEmpty)
             return claim.StatusAddresses.Contains(address) ? null : "it no longer requests an address from Fabric";
-        // An invalid spec does not show what was requested before, so nothing changes.
+        // An object other than a Service keeps its addresses while its spec is invalid, because the spec does not show what it had requested.
         if (claim.Fault is not null && !claim.IsService)
             return null;
         if (HasOtherLoadBalancer)

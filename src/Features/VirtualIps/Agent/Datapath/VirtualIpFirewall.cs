@@ -12,6 +12,7 @@ namespace Fabric.VirtualIps.Agent;
 /// Node ports and host ports match every local address. So a connection to a port that the address's Services lack is first translated to its own destination:
 /// only a connection's first translation applies, so it reaches the host itself. A connection to a Service's port must reach kube-proxy, so it carries
 /// <see cref="ManagedAddress.PacketMark"/> through the NAT chains, and portmap is configured to ignore that mark.
+/// The sets <c>held</c> have all virtual IPs of the host, <c>filtered</c> those whose ports are known, and <c>open</c> these ports.
 /// </remarks>
 internal sealed class VirtualIpFirewall : IDisposable
 {

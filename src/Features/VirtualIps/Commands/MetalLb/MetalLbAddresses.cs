@@ -10,7 +10,7 @@ internal static class MetalLbAddresses
     /// <summary>The AddressPool schema's limit.</summary>
     private const int MaxRanges = 64;
 
-    /// <param name="avoidsBuggy">Whether IPv4 addresses that end in .0 or .255 are excluded.</param>
+    /// <param name="avoidsBuggy">MetalLB's <c>avoidBuggyIPs</c>: whether IPv4 addresses that end in .0 or .255 are excluded.</param>
     /// <exception cref="FormatException">An entry is invalid, or there are too many.</exception>
     public static ImmutableArray<string> Convert(ImmutableArray<string> entries, bool avoidsBuggy)
     {
