@@ -114,6 +114,7 @@ internal sealed partial class EntityActor<TState>(EntitySlot slot, IEntity<TStat
         _current = new Envelope(request, Sender);
         switch (entity.Decide(_state, command, _host.Time.GetUtcNow()))
         {
+            // The state may lack other agents' events. Replay them and decide again; a rejection is final only if there were none.
             case Decision.Rejected when shared is not null && request.RejectedAt != slot.SequenceNr:
                 RetryCommand(request with { RejectedAt = slot.SequenceNr });
                 StopAndCacheState(stopReason: null);
@@ -141,6 +142,7 @@ internal sealed partial class EntityActor<TState>(EntitySlot slot, IEntity<TStat
         if (shared is not null && !CheckFormatLevel(events, out level))
             return;
         var commit = events.Select(e => new NewEvent(slot, e, request, level)).ToArray();
+        // During a gap the journal is unwritable, and the events are applied in memory only (see TryToCloseGap).
         if (slot.Gap is not null)
             ApplyCommit(commit, reply);
         else
@@ -151,6 +153,7 @@ internal sealed partial class EntityActor<TState>(EntitySlot slot, IEntity<TStat
                 if (!ReferenceEquals(e, commit[^1]))
                     return;
                 ApplyCommit(commit, reply);
+                // An event without a sequence number could not be written, which has opened a gap.
                 if (e.SequenceNr == 0)
                     CloseGapLater();
             });

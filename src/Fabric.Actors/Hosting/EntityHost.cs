@@ -11,10 +11,11 @@ namespace Fabric.Actors;
 /// </remarks>
 public sealed partial class EntityHost : IEntityHost, IDisposable
 {
-    /// <summary>How long the host waits before it retries a journal that can't be read or written. A new command may come earlier.</summary>
+    /// <summary>How long the host waits before it retries a journal that can't be read or written. A new command may retry it sooner.</summary>
     internal static readonly TimeSpan JournalRetryInterval = TimeSpan.FromSeconds(1);
 
     private readonly Dictionary<string, EntityKind> _kinds = new(StringComparer.Ordinal);
+    // An entity's slot holds the bookkeeping that outlives its actor, such as queued commands and the restart budget.
     private readonly SortedDictionary<PersistenceId, EntitySlot> _slots = [];
     private readonly SynchronizationContext _loop;
     private readonly AskDeadlines _deadlines;
@@ -175,6 +176,7 @@ public sealed partial class EntityHost : IEntityHost, IDisposable
         Observer.EntityFailed(slot.Id, failure, restarts: !slot.Restarts.IsExhausted);
     }
 
+    /// <summary>Begins a gap: a period in which the entity runs in memory only, because its journal is unavailable.</summary>
     internal void OpenGap(EntitySlot slot, DateTimeOffset from, string reason)
     {
         if (slot.Gap is not null)

@@ -42,7 +42,7 @@ public abstract record AppendOutcome
 /// <summary>The kind of failure that an acknowledged append survives.</summary>
 public enum Durability
 {
-    /// <summary>Survives a process crash. A power failure may lose it, but also ends all pods.</summary>
+    /// <summary>Survives a process crash. A power failure may lose it, which is acceptable for events about pods: it ends the pods too.</summary>
     Process,
 
     /// <summary>Synced to disk, so it survives a power failure. For events that the cluster acts on, such as releasing a CIDR or leaving.</summary>

@@ -3,7 +3,7 @@ namespace Fabric.Actors;
 /// <summary>Transforms a journal's content while it is copied, for example to redact it. Checksums are recomputed.</summary>
 /// <remarks>
 /// The rewriter sees all events and snapshots, in a first pass. Then it gets the interned texts, so that their new ids are known when events
-/// name them; then events in order, snapshots, and heads (each stream's last sequence number and commit).
+/// name them; then the events in order, and last the snapshots.
 /// </remarks>
 public interface IJournalRewriter
 {

@@ -29,7 +29,7 @@ public sealed class StateDirectory : IDisposable
     public long Incarnation { get; private set; }
 
     /// <summary>Raises the incarnation. A lower value is ignored.</summary>
-    /// <remarks>If the disk can't be written, only the node's lease has the new value, and the next start uses a higher one.</remarks>
+    /// <remarks>If the disk can't be written, only the node's lease in the cluster store keeps the new value. The next start's lease exceeds it.</remarks>
     public void RaiseIncarnation(long to)
     {
         if (to <= Incarnation)

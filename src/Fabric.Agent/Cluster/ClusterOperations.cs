@@ -16,7 +16,7 @@ public sealed partial class ClusterOperations(
     NodeParameters node, Func<(IClusterStore Store, ClusterEntities Entities)?> getCluster, Func<string?> storeFault)
     : IClusterOperations
 {
-    /// <summary>The ranges of routed prefixes, which a new cluster CIDR must not overlap.</summary>
+    /// <summary>The subnets of the IP pools, which a new cluster CIDR must not overlap.</summary>
     public Func<ImmutableArray<Cidr>> RoutedCidrs { get; init; } = () => [];
 
     private string ByOperator => $"by the operator, on node {node.Options.NodeName}";
@@ -56,7 +56,7 @@ public sealed partial class ClusterOperations(
         if (result is not AskResult.Replied { Reply: Membership.Reply.Removed removed })
             return ToFailure(result);
         result = await entities.PodCidr.AskAsync(new PodCidr.Command.Free(removed.Nodes, $"removed {ByOperator}"), cancellationToken);
-        // The removal stays in effect. The leader frees the blocks that the removed nodes still hold.
+        // If freeing fails, the removal stays in effect, and the leader later frees the pod CIDRs that the removed nodes still hold.
         if (result is not AskResult.Replied { Reply: PodCidr.Reply.Freed { Cidrs: var freed } })
             return ToFailure(result);
         var networks = await entities.Get(VirtualNetworks.Stream).AskAsync(

@@ -17,7 +17,8 @@ internal sealed class OverlayChangeController(LeaderTerm term, NodeParameters no
         var isAlone = projection.State.Tunnels.IsEmpty && mesh.State.Joined.Keys.All(member => member == options.NodeName);
         if (!isAlone && OptionReview.OverlayFault(options, OverlaySettings.Of(opened)) is not null)
             return null;
-        // Requeue even after a success: the next reconcile pass clears the mesh fault that this pass has reported.
+        // Meshes[0] holds the leader's settings for the default network's tunnel mesh. The mesh's own controller has reported the differing settings as a
+        // fault in this reconcile pass. Requeue even after a success, so that the next pass clears that fault.
         return term.RetryIfFailed(await mesh.AskAsync(term.Settings.Meshes[0] with { ReplacesSettings = true }, cancellationToken)) ?? LeaderTerm.RetryAfter;
     }
 }

@@ -36,7 +36,7 @@ public sealed class PodCidrFollower(NodeParameters node, PodCidrReconciler recon
         {
             var cause = _applied is { } before && before.Node.SequenceEqual(nodeCidrs) ? CauseOf() : CauseOf(node.NodeUid);
             _applied = (nodeCidrs, cluster);
-            // A new cluster's CIDRs arrive one by one, and all of them before the first block is assigned.
+            // A new cluster's CIDRs arrive one by one, all before the first block is assigned. Don't report one as unused while it may still arrive.
             if (!nodeCidrs.IsEmpty || !UnusedCidrs.IsEmpty || cluster.Except(node.Options.ClusterCidrs).Any())
                 ReportUnusedCidrs(cluster);
             if (!cluster.IsEmpty)

@@ -27,6 +27,7 @@ internal static class StateInUse
     }
 
     /// <summary>The default network's mesh: its nodes with their VTEPs and pod CIDRs.</summary>
+    /// <remarks>A tunnel with an explicit key leads to a node of another CNI plugin, which is not in the mesh.</remarks>
     public static VtepMesh.State? Mesh(NodeParameters node, NodeState state) =>
         Mesh(node, state, state.PodCidrs, state.Tunnels.Values.Where(t => t.Key is null));
 
@@ -43,6 +44,7 @@ internal static class StateInUse
             if (Mesh(node, state, name) is not { } mesh)
                 continue;
             events.Add(new VirtualNetworkEvent.NetworkCreated(name, joined.Vni, IsVniChosen: true, joined.Subnets, joined.IsRouted));
+            // A /32 or /128 among a node's CIDRs is a single address that one of its pods has claimed, not a block.
             events.AddRange(mesh.Joined.Values
                 .Select(m => new VirtualNetworkEvent.BlocksAllocated(name, m.Node, m.NodeUid, m.PodCidrs.RemoveAll(c => c.PrefixLength == c.Network.Width)))
                 .Where(allocated => !allocated.Blocks.IsEmpty));

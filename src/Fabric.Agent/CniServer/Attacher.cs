@@ -51,7 +51,7 @@ internal sealed class Attacher(
         }
         // Until the attachment is in the journal, nothing else marks the network as in use on this node.
         using var handle = joined;
-        // Hosts on a provider network send frames of their LAN's MTU, which a smaller interface would drop without an ICMP error.
+        // An uplink connects the network to a LAN. Hosts there send frames of the LAN's MTU, which a smaller interface would drop without an ICMP error.
         if (handle?.Joined.Uplink is { } uplink && await kernel.FindMtuAsync(uplink.Interface, cancellationToken) is { } lanMtu)
             node = node with { MtuBytes = lanMtu };
         var desired = BuildAttachment(request, sandbox, node, handle);

@@ -28,7 +28,7 @@ internal sealed class AttachmentCheck(
             await CompareSwitchAsync(port, differences, cancellationToken);
         if (!reconciler.IsInSync || differences.Count > 0)
         {
-            // Open vSwitch does not answer. That says nothing about the attachment.
+            // If Open vSwitch does not answer, that says nothing about the attachment, so report no difference.
             if (!await TryReconcileAsync(port, cancellationToken) && !reconciler.IsInSync)
             {
                 return CniErrors.TryAgainLater(

@@ -6,6 +6,7 @@ namespace Fabric.Agent.CniSpec;
 /// <summary>A network configuration that passed every check.</summary>
 /// <param name="CniVersion">The version to answer in: the configuration's, or the highest supported of its
 /// cniVersions.</param>
+/// <param name="Network">The key <c>name</c>: the CNI network's name.</param>
 /// <param name="MtuBytes">0 selects the network's default MTU.</param>
 /// <param name="Ipam">Null: Fabric assigns the addresses.</param>
 /// <param name="Mac">The requested MAC; runtimeConfig.mac wins over args.cni.mac, which wins over CNI_ARGS.</param>

@@ -16,7 +16,7 @@ public sealed class CniJsonException(string key, string? value, string rule)
     public string Rule { get; } = rule;
 }
 
-/// <summary>Reads members of a JSON object strictly; null stands for a missing member, as in encoding/json.</summary>
+/// <summary>Reads members of a JSON object strictly; null stands for a missing member, as in Go's encoding/json.</summary>
 /// <remarks>In every method <c>path</c> goes in front of the member's name in messages.</remarks>
 public static class CniJson
 {

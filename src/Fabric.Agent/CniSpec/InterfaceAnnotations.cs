@@ -1,6 +1,7 @@
 namespace Fabric.Agent.CniSpec;
 
 /// <summary>A pod's annotations about secondary interfaces, as text that is not validated yet.</summary>
+/// <remarks>They are those of the CNI plugin ovn4nfv, whose format changed as it moved from the project ONAP to OPNFV and then to Nodus.</remarks>
 /// <param name="Key">The annotation that applies: of those on the pod, the one in the newest ovn4nfv format.</param>
 /// <param name="Text">Null if the pod has only routes.</param>
 /// <param name="Routes">The value of the annotation <see cref="RoutesKey"/>; null if it is missing.</param>

@@ -10,7 +10,7 @@ internal static class RuntimeConfigReader
 {
     private const string Path = "runtimeConfig.";
 
-    /// <summary>The burst that runtimes pass if none was requested: 2³¹ - 1 or 2³² - 1, half a gigabyte.</summary>
+    /// <summary>The burst that runtimes pass if none was requested: 2³¹ - 1 or 2³² - 1 bits, which is up to half a gigabyte.</summary>
     private const long NoBurst = int.MaxValue;
 
     /// <summary>The kernel hands over packets of up to 64 KiB, and such a packet would never pass with a smaller burst.</summary>

@@ -6,7 +6,7 @@ using Fabric.Messages;
 
 namespace Fabric.Agent.CniSpec;
 
-/// <summary>Reads the interfaces that a pod's annotations ask for, in the formats of all three generations of ovn4nfv.</summary>
+/// <summary>Reads the interfaces that a pod's annotations ask for, in the formats of all three generations of the CNI plugin ovn4nfv.</summary>
 /// <remarks>
 /// As in ovn4nfv, member names are case-insensitive and unknown members are ignored. Input that ovn4nfv rejected silently, such as a missing interface name, is
 /// completed here if its meaning is clear.
@@ -44,7 +44,7 @@ internal sealed class SecondaryInterfaceReader(InterfaceAnnotations annotations,
         foreach (var ((json, location), requestedName) in elements.Zip(names))
         {
             var network = NetworkOf(json, location);
-            // ovn4nfv applies these settings to the pod's primary interface, which it can't name.
+            // As in ovn4nfv, an entry for the default network that names no other interface configures the pod's primary interface.
             if (network is null && (requestedName is null || requestedName == primaryName))
             {
                 primary = primary is null

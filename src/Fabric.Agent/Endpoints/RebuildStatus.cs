@@ -3,7 +3,7 @@ using Fabric.Messages;
 
 namespace Fabric.Agent.Endpoints;
 
-/// <summary>Reports rebuilds of the cluster store as a condition and as metrics.</summary>
+/// <summary>Reports, as a condition and as metrics, that the cluster store lost events and is rebuilt from the nodes' replicas.</summary>
 public sealed class RebuildStatus(ClusterLink link) : IStatusSource, IMetricSource
 {
     private const string ConditionType = "ClusterStoreRebuilt";

@@ -24,7 +24,7 @@ internal static class NetworkStatus
         return text == current ? null : text;
     }
 
-    /// <summary>Whether the annotation lists all these interfaces. Multus lists only the interfaces that it requested itself.</summary>
+    /// <summary>Whether the annotation lists all these interfaces. If not, Multus wrote it: Multus lists only the interfaces that it requested.</summary>
     private static bool ListsAll(string text, IEnumerable<PortState> ports)
     {
         try

@@ -55,7 +55,7 @@ internal sealed class PodEventSeries(PodRef pod, string reason, DateTimeOffset f
     public void MergeExisting(EventObject existing)
     {
         Exists = true;
-        // The API keeps whole seconds.
+        // With the same message and time (the API keeps whole seconds), it is this series' own write, and its count must not be added again.
         if (existing.Message == Message && existing.LastTimestamp?.ToUnixTimeSeconds() == LastAt.ToUnixTimeSeconds())
             return;
         Count += existing.Count;

@@ -8,7 +8,7 @@ namespace Fabric.Agent.Options;
 /// <param name="ConfDir">The runtime's configuration directory; null installs no configuration.</param>
 /// <param name="ConfName">The configuration's file name. Runtimes use the first file by name.</param>
 /// <param name="HasCompatibilityNames">
-/// Whether to install the binary also under the plugin names that configurations of ovs-cni and Linen use.
+/// Whether to install the binary also under the plugin names that configurations of ovs-cni, Linen, ovn4nfv and k-vswitch use.
 /// </param>
 public sealed record CniInstallation(string Binary, string? BinDir, string? ConfDir, string ConfName, bool HasCompatibilityNames)
 {

@@ -22,7 +22,7 @@ public sealed class DetectedOptions(RawOptions raw, Action<string> report)
         var detected = _cache.TryRead(out var cached) ? cached : [];
         string? fault = null;
         using var deadline = new CancellationTokenSource(Timeout, time);
-        // Without remembered values the agent can't start, so it waits as long as the client does.
+        // Without cached values the agent can't start, so then only the Kubernetes client's own timeout applies.
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(
             cancellationToken, AutoOptionsOf(raw).All(detected.ContainsKey) ? deadline.Token : default);
         try

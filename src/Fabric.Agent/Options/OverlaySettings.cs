@@ -11,7 +11,7 @@ public sealed record OverlaySettings(OverlayKind Kind, int Port, Vni Vni)
 
     public static int DefaultPort(OverlayKind kind) => kind switch { OverlayKind.Gre => 0, OverlayKind.Geneve => 6081, _ => 4789 };
 
-    /// <summary>The options that differ, each as NAME=VALUE. Another encapsulation implies its default port.</summary>
+    /// <summary>The options that differ, each as NAME=VALUE. A port is left out if it is just the default of a changed encapsulation.</summary>
     public IEnumerable<string> ChangesFrom(OverlaySettings before)
     {
         if (Kind != before.Kind)

@@ -24,6 +24,7 @@ public sealed class PodMtu(NodeOptions options, ImmutableArray<IpAddress> vteps)
     /// <summary>Describes the encapsulation of a pod's packet.</summary>
     public string Encapsulation => EnumNames.Of(options.Overlay) + (options.OuterEncapsulation is { } outer ? $" and {outer.Name}" : "");
 
+    // Inner Ethernet (14) and outer IPv4 (20), plus GRE with a key (8), or UDP (8) and VXLAN or Geneve (8). An outer IPv6 header is 20 bytes longer.
     private int OverlayBytes => (vteps.Any(a => a.IsV6) ? 20 : 0) + (options.Overlay == OverlayKind.Gre ? 42 : 50);
 
     /// <summary>The largest pod packet that fits a path with the tunnel's encapsulation only.</summary>

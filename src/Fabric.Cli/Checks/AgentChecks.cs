@@ -41,7 +41,7 @@ internal sealed class AgentChecks(Kubectl kubectl, KubectlReader api)
         var parallel = new ParallelOptions { MaxDegreeOfParallelism = MaxParallel, CancellationToken = cancellationToken };
         await Parallel.ForEachAsync(nodes, parallel, async (node, token) =>
         {
-            // The exit code also says whether the node is ready.
+            // Ignore the exit code: it is also non-zero if the agent answers that its node is not ready.
             var (_, output, error) = await kubectl.TryRunAsync(node.AgentExecArgs("fabric", "status", "--output", "json"), token);
             if (output.StartsWith('{'))
                 _statuses[node.Name] = JsonSerializer.Deserialize(output, AdminJson.Default.StatusResult)!;

@@ -31,7 +31,7 @@ internal sealed class ControlPathChecks(CheckRun run)
         ? CheckResult.Pass(AgentPort, $"TCP {port} is open between nodes")
         : CheckResult.Fail(AgentPort, $"TCP port {port} of {target} is blocked: {error}", $"allow TCP port {port} between all nodes");
 
-    /// <returns>Null if the agents have a kubeconfig.</returns>
+    /// <returns>Null if the agents use a kubeconfig or no Kubernetes API, or the Service <c>kubernetes</c> has no address.</returns>
     private async Task<ApiServerAddress?> ApiServerAsync()
     {
         var options = run.Installation.Options;
@@ -59,6 +59,7 @@ internal sealed class ControlPathChecks(CheckRun run)
         if (probes.Count == 0)
             return [];
         await using var session = new ProbeSession(run.Kubectl, from.Pod, run.ProbeToken);
+        // The test pod echoes IsConnectOnly. An earlier release's image does not know such probes and leaves it false, so its result means nothing.
         return probes.Zip(await session.SendAsync(probes.Select(sent => sent.Probe), run.Interrupted), (sent, result) =>
             (result.IsConnectOnly ? sent.ToResult(result.Error) : CheckResult.Skip(sent.Check, "this check needs a newer image")) with { Node = from.Node });
     }

@@ -75,7 +75,7 @@ internal sealed class TemporaryObjects : IAsyncDisposable
         string[] names = [.. pods.Select((pod, i) => $"{_runName}-{pod.Role}-{i}")];
         foreach (var (_, spec) in pods)
             spec["serviceAccountName"] = _runName;
-        // A new namespace gets its default service account only after a while.
+        // The pods get their own service account, because a new namespace gets its default one only after a while.
         var items = new JsonArray(
             [.. await BuildNamespaceObjectsAsync(), NewManifest("v1", "ServiceAccount", _runName), .. otherObjects,
                 .. pods.Select((pod, i) => NewManifest("v1", "Pod", names[i], pod.Spec, pod.Role))]);

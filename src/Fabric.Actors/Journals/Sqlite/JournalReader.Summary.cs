@@ -21,12 +21,14 @@ internal sealed partial class JournalReader
             ReadMeta("compacted_at") is > 0 and var at ? DateTimeOffset.FromUnixTimeMilliseconds(at) : null, OldestUncoveredEvent());
     }
 
+    /// <summary>The journal position of the last append that included the interned text with this id; null if the id is unknown.</summary>
     public long? LastOrderingOf(long text)
     {
         using var select = _connection.PrepareOnce("SELECT last_ordering FROM text WHERE id = ?1");
         return select.Bind(1, text).Scalar();
     }
 
+    // Selects the ids (pid) of the streams without events. A projection of the whole journal, such as the node's state, keeps its snapshots in one.
     private const string ProjectionIdsSql = "SELECT pid FROM head WHERE last_sequence_nr = 0";
 
     private ImmutableArray<long> StateSnapshotPositions()
@@ -63,6 +65,7 @@ internal sealed partial class JournalReader
             visit(new EventHeader(select.Int64(0), new Hlc((ulong)select.Int64(1)), select.Int64(2), Rows.Manifests.NameOf(select.Int64(3)) ?? ""));
     }
 
+    /// <summary>The oldest event that comes after its stream's newest snapshot, so that compaction can't drop it.</summary>
     private JournalEventPosition? OldestUncoveredEvent()
     {
         using var select = _connection.PrepareOnce("""

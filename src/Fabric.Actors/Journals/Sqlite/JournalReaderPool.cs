@@ -31,7 +31,7 @@ internal sealed class JournalReaderPool(string path) : IDisposable
         }
     }
 
-    // A reader that has failed is not used again: its connection may be what failed.
+    // A reader that can't end its transaction is not used again, because its connection may be broken.
     public void Return(JournalReader reader)
     {
         try

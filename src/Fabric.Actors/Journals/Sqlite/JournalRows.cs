@@ -5,7 +5,7 @@ using Fabric.Messages;
 namespace Fabric.Actors;
 
 /// <summary>Reads events, snapshots and heads (each stream's last sequence number and commit) from their rows, and checks each against its checksum.</summary>
-/// <remarks>Belongs to its connection and to one thread at a time.</remarks>
+/// <remarks>Belongs to its connection and to one thread at a time. A <c>pid</c> is the number that stands for a stream's persistence id in the file.</remarks>
 internal sealed class JournalRows
 {
     public const string EventColumns = "ordering, pid, sequence_nr, writer, incarnation, counter, hlc, wall_time, manifest, "

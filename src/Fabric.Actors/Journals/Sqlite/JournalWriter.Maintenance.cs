@@ -112,7 +112,8 @@ internal sealed partial class JournalWriter
         RaiseMeta("dropped_through", orderings.Max());
     }
 
-    // Stores an empty head (the row with a stream's last sequence number). Every stream with a snapshot has one, so a missing head means damage.
+    // A stream without events holds the snapshots of a projection of the whole journal. It gets an empty head (the row with a stream's last sequence
+    // number), so that every stream with a snapshot has one, and a missing head means damage.
     private void MarkAsProjection(string stream, long pid)
     {
         var noCommit = new CommitId("", 0, 0);

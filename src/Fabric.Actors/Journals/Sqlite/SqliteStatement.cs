@@ -6,7 +6,7 @@ namespace Fabric.Actors;
 
 /// <summary>A prepared statement that is bound, stepped and reset again and again.</summary>
 /// <remarks>
-/// Belongs to its connection and to one thread at a time. Bound text is not copied: it lies in a pinned buffer of the statement,
+/// Belongs to its connection and to one thread at a time. SQLite does not copy bound text: the text lies in a pinned buffer of the statement,
 /// or is pinned where it is, until <see cref="Reset"/>.
 /// </remarks>
 public sealed unsafe class SqliteStatement : IDisposable
