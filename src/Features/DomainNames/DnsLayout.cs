@@ -15,10 +15,10 @@ public sealed class DnsLayout : IFeatureTables
 
     public const ushort DnsPort = 53;
 
-    /// <summary>The first of the agent's OpenFlow connections for DNS. Their packets share no queue with the copies of dropped packets.</summary>
+    /// <summary>The controller id of the agent's first OpenFlow connection for DNS. DNS packets share no queue with the copies of dropped packets.</summary>
     public const ushort ControllerId = 53;
 
-    /// <summary>Open vSwitch has a short queue for each connection, so the pods are spread over several.</summary>
+    /// <summary>The number of those connections. Open vSwitch has a short queue for each, so the pods are spread over several.</summary>
     public const int Controllers = 8;
 
     /// <summary>reg0[18]: the lease is valid, so the pod gets the answer from the agent.</summary>

@@ -5,7 +5,10 @@ using Fabric.Policy;
 namespace Fabric.DomainNames;
 
 /// <summary>The rules with domain names that apply to one pod.</summary>
-/// <remarks>Each such rule is a conjunction whose peer clause matches a conntrack label. An address's flow is another alternative in that clause.</remarks>
+/// <remarks>
+/// Each such rule is an OpenFlow conjunction. Its peer clause matches the connections that the rule has already allowed, by their conntrack label.
+/// The flow for each resolved address is another alternative in that clause.
+/// </remarks>
 public sealed class DomainClauses
 {
     private readonly ILookup<string, DomainClause> _byPattern;

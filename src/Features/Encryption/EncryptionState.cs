@@ -49,7 +49,7 @@ public sealed record EncryptionState(EncryptionMode Mode, ImmutableArray<WireGua
             yield return new EncryptionChanged(next.Mode, next.Keys, [.. changed], []);
     }
 
-    /// <summary>This state, with some peers' packets not encrypted.</summary>
+    /// <summary>This state without the sessions of the affected peers, so that packets to them count as not encrypted.</summary>
     public EncryptionState WithoutSessions(Func<NodeName, bool> isAffected) => this with
     {
         ByPeer = ByPeer.SetItems(

@@ -72,7 +72,7 @@ internal sealed class TrustedResolvers : IAgentPart
     }
 
     /// <summary>Starts the watch, and waits briefly for its list. Call it once.</summary>
-    /// <param name="fromJournal">The resolvers of the journal's valid answers. They replace the Service's addresses while the API is down.</param>
+    /// <param name="fromJournal">The resolvers of the journal's valid answers. They stand in for the Service's addresses until it has been read.</param>
     public async Task StartAsync(IEnumerable<IpAddress> fromJournal, CancellationToken cancellationToken)
     {
         _fromJournal = [.. fromJournal.Distinct()];

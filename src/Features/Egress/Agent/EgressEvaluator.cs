@@ -19,8 +19,8 @@ internal static class EgressEvaluator
     /// <summary>The event that brings a state up to date; it may be empty.</summary>
     /// <param name="pods">The pods that are attached.</param>
     /// <remarks>
-    /// The first object and the results for all pods are recorded in one event, because a pod that is in no event would lose its egress traffic. A pod keeps
-    /// its previous result while its labels are unknown.
+    /// The first object and the results for all pods are recorded in one event: once an object exists, the flows drop the egress traffic of a pod without a
+    /// result. A pod keeps its previous result while its labels are unknown.
     /// </remarks>
     public static EgressChanged ComputeChange(EgressState state, EgressObjects cluster, ImmutableArray<PodRef> pods, IPodLabels labels)
     {
@@ -61,7 +61,7 @@ internal static class EgressEvaluator
         : removed is [var gone, ..] ? $"EgressAddress {state.Paths[gone].Name} was deleted"
         : pods is [var pod, ..] ? $"Pod {pod.Pod} changed"
         : removedPods is [var first, ..] ? $"Pod {first} is gone"
-        : "Services have other addresses";
+        : "the LoadBalancer IPs changed";
 }
 
 /// <summary>Provides the labels of this node's pods. Used on the event loop.</summary>

@@ -68,7 +68,8 @@ public sealed class EgressFollower(
             // Until the cluster's streams have been read completely, unread objects would look deleted.
             if (cluster.Read() is not { } objects)
                 continue;
-            // Every node event reaches this point, including those of a CNI ADD. An append with an unknown outcome is resolved first.
+            // Skip the work while there is no egress object, because every node event gets here, including those of a CNI ADD.
+            // Don't skip it after a failed write, which may still have reached the journal.
             if (objects.All.IsEmpty && _journal.State.IsEmpty && _fault is null)
             {
                 pods.SetNeededPods([]);

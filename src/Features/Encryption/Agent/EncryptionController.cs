@@ -25,7 +25,7 @@ internal sealed class EncryptionController(NodeParameters node, NodeProjection p
 
     private readonly AsyncSignal _wake = new();
 
-    // When the kernel's state last matched Applied. After a boot the kernel has no such state, and no packet has been sent.
+    // When the kernel's state last matched Applied. Null after a reboot: missing rules are then no interruption, because no packet has been sent yet.
     private DateTimeOffset? _checkedAt = projection.State.Agent?.BootId == node.BootId ? projection.PreviousRunEnd : null;
     private long _changedAt = time.GetTimestamp();
     private (object? Tunnels, object? Keys) _inputs;
@@ -104,7 +104,7 @@ internal sealed class EncryptionController(NodeParameters node, NodeProjection p
             fault = e.Message;
         }
         if (fault is not null && fault != Fault)
-            log.LogWarning("encryption: {Problem}", fault);
+            log.LogWarning("failed to reconcile encryption: {Reason}", fault);
         Fault = fault;
     }
 
@@ -114,7 +114,7 @@ internal sealed class EncryptionController(NodeParameters node, NodeProjection p
         await ReadAsync(cancellationToken);
         var (tunnels, clusterKeys) = (projection.State.Tunnels, published.State);
         _inputs = (tunnels, clusterKeys);
-        // A new journal does not know the peers that the kernel still has.
+        // A new journal does not know the peers that the kernel still has. Wait for the cluster's keys, or the plan would remove those peers.
         if (Applied.Keys.IsEmpty && !Status.Sessions.IsEmpty && (clusterKeys is null || !cluster.HasSynced))
             return null;
         var planner = new EncryptionPlanner(node.Vteps, tunnels, handshakes);

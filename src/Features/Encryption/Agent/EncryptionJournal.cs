@@ -24,7 +24,8 @@ internal sealed class EncryptionJournal(NodeOptions options, IEntityHost host, N
     /// <summary>How often this agent has found routes or rules missing.</summary>
     public int Interruptions { get; private set; }
 
-    /// <summary>A time by the wall clock since which encryption has been on without a break; null if it is off.</summary>
+    /// <summary>The wall-clock time since which the journalled mode has not been <c>off</c>; null if it is off, or was never journalled.</summary>
+    /// <remarks>Only the last events are read, so encryption may have been enabled earlier. Missing routes or rules don't count as off.</remarks>
     public async Task<DateTimeOffset?> ReadEnabledSinceAsync(CancellationToken cancellationToken)
     {
         var stream = ClusterObserver.Id(EncryptionEvent.Stream(options.NodeName));
@@ -38,7 +39,7 @@ internal sealed class EncryptionJournal(NodeOptions options, IEntityHost host, N
         return since;
     }
 
-    /// <summary>Queues an interruption for the next write, so that the repair does not wait for the disk.</summary>
+    /// <summary>Queues an interruption (routes or rules were found missing) for the next write, so that the repair does not wait for the disk.</summary>
     /// <param name="peers">The affected peers; empty for all.</param>
     public void QueueInterruption(string finding, DateTimeOffset since, NodeName[] peers)
     {
@@ -49,13 +50,13 @@ internal sealed class EncryptionJournal(NodeOptions options, IEntityHost host, N
         else
             _unwritten.Add(interruption);
         Interruptions++;
-        log.LogWarning("encryption: {Problem}; the agent is repairing it", interruption.Summarize());
+        log.LogWarning("encryption: {Interruption}; the agent is repairing it", interruption.Summarize());
     }
 
     /// <summary>Tracks when strict mode took effect in the kernel, for the next write.</summary>
     public void TrackMode(EncryptionMode mode) => _strictSince = mode == EncryptionMode.Strict ? _strictSince ?? time.GetUtcNow() : null;
 
-    /// <summary>Journals any protection that a plan removes. Call it before the plan is applied.</summary>
+    /// <summary>Journals that a plan ends strict mode, or stops encrypting to some peers. Call it before the plan is applied.</summary>
     public Task<string?> WriteDowngradesAsync(EncryptionState plan) => plan.Mode == EncryptionMode.Strict ? Task.FromResult<string?>(null)
         : WriteAsync(state => state.WithoutSessions(peer => plan.SessionWith(peer) is null && projection.State.Tunnels.ContainsKey(peer)) with
         {

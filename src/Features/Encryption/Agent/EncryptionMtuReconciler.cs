@@ -78,7 +78,7 @@ internal sealed class EncryptionMtuReconciler(NodeParameters node, NodeProjectio
             || await host.AskAsync(Bridge.Id(bridge.Bridge), new Bridge.Command.ReserveMtuBytes(bytes), context) is not AskResult.Replied)
             return;
         log.LogInformation("the pods' MTU is now {Mtu}, which {Overhead} WireGuard's overhead", to, bytes > 0 ? "allows for" : "no longer allows for");
-        // An ADD that had begun before still has the previous MTU.
+        // Change the pods once more: a CNI ADD that began before the bridge's change gave its pod the previous MTU.
         do
             await Task.Delay(RetryInterval, time, cancellationToken);
         while (!await pods.ChangeAsync(from, to, IsTunneled, cancellationToken));

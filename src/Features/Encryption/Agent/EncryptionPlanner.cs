@@ -53,7 +53,7 @@ internal sealed class EncryptionPlanner(
         EncryptionPeer peer, ImmutableArray<WireGuardKey> keys, SessionKeys? current, EncryptionMode mode, WireGuardStatus status)
     {
         var candidates = KeyPairs(keys, peer).Select(pair => new SessionKeys(pair.Own.PublicKey, pair.Peer.PublicKey));
-        // Packets that are encrypted never fall back to plaintext, or blocking a port would be enough to read them.
+        // Never fall back to plaintext once a peer's packets are encrypted. Otherwise an attacker could read them by blocking WireGuard's port.
         return mode == EncryptionMode.Strict || current is not null || IsProtected(peer.Peer, status)
             ? candidates.FirstOrDefault(pair => pair == current || handshakes.HasHandshake(pair)) ?? NewestKeyPair(keys, peer)
             : candidates.FirstOrDefault(handshakes.HasRecentHandshake);

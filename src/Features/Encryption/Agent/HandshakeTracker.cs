@@ -1,7 +1,9 @@
 namespace Fabric.Encryption.Agent;
 
-/// <summary>Tracks when each session's latest handshake changes. The kernel's timestamps use the wall clock, which may jump.</summary>
-/// <remarks>Lives on the event loop.</remarks>
+/// <summary>Tracks the age of each WireGuard session's latest handshake. A session is one key of this node with one key of a peer.</summary>
+/// <remarks>
+/// Ages count from when a handshake was first seen, because the kernel's timestamps use the wall clock, which may jump. Lives on the event loop.
+/// </remarks>
 internal sealed class HandshakeTracker(TimeProvider time)
 {
     /// <summary>WireGuard repeats a handshake every 5 s.</summary>

@@ -8,6 +8,7 @@ namespace Fabric.Encryption.Agent;
 /// <remarks>Lives on the event loop.</remarks>
 internal sealed class ModeSelector(NodeParameters node, NodeProjection projection, ClusterLink cluster, TimeProvider time)
 {
+    // Strict mode begins at once if the previous agent was strict, or after a reboot, when there are no running pods to cut off.
     // The node's state describes the previous agent until this one has journalled its start.
     private bool _canBeStrict = projection.State.Encryption.Mode == EncryptionMode.Strict || projection.State.Agent?.BootId != node.BootId;
     private long _readySince = time.GetTimestamp();
@@ -32,10 +33,10 @@ internal sealed class ModeSelector(NodeParameters node, NodeProjection projectio
     {
         if (_canBeStrict |= status.IsStrict)
             return null;
-        var blocker = !cluster.HasSynced || cluster.StoreFault is not null ? "the cluster store has not been read"
+        var blocker = !cluster.HasSynced || cluster.StoreFault is not null ? "the cluster store is unavailable, or has not been read yet"
             : NodeList.Describe(projection.State.Tunnels.Keys.Where(peer => current.SessionWith(peer) is null)) is { } plain
                 ? $"packets to {plain} are not encrypted"
-            : NodeList.Describe(cluster.AbsentMembers) is { } absent ? $"no agent runs on {absent}"
+            : NodeList.Describe(cluster.AbsentMembers) is { } absent ? $"the agent is down or unreachable on {absent}"
             : projection.State.Bridge.Configured?.DirectMtuBytes is not null ? "this node still accepts unencrypted packets from direct routing"
             : null;
         if (blocker is not null)

@@ -49,7 +49,7 @@ public sealed class EncryptionEvidence
         return evidence;
     }
 
-    /// <summary>The time from which this journal has ended and other journals show the node as removed; null if they don't.</summary>
+    /// <summary>When the node left the cluster: its journal has ended, and no other node has a tunnel to it any more. Null if no journal shows that.</summary>
     /// <remarks>The journal of a removed node usually ends with all its tunnels open.</remarks>
     internal DateTimeOffset? RemovedAt(IEnumerable<EncryptionEvidence> journals)
     {

@@ -27,7 +27,7 @@ public enum PeerProtection
     [JsonStringEnumMemberName("encrypted")]
     Encrypted,
 
-    /// <summary>Dropped in strict mode, because one of the nodes has no key or the host's route would bypass WireGuard.</summary>
+    /// <summary>Dropped, because the host's route would bypass WireGuard, or because one of the nodes has no key in strict mode.</summary>
     [JsonStringEnumMemberName("dropped")]
     Dropped,
 }

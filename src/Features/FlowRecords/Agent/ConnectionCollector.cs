@@ -53,6 +53,7 @@ internal sealed class ConnectionCollector(KernelConnections kernel, UserspaceCon
         var events = kernel.ReadEvents();
         if (!IsDumpDue(_lastKernelDump, kernel.HasEvents, isQuery))
             return events;
+        // The first dump on a node that already has pods is only a baseline: the previous agent has counted those connections.
         var (began, isBaseline) = (time.GetTimestamp(), _lastKernelDump is null && !state.Ports.IsEmpty);
         (_lastKernelDump, _dumpedAt.Kernel) = ((began, TimeSpan.Zero), time.GetUtcNow());
         kernel.Dump(isBaseline);

@@ -10,7 +10,7 @@ internal sealed class ConnectionSums(NodeName node, TimeProvider time)
 {
     public const int MaxKeys = 16_384;
 
-    /// <summary>Distinct addresses per minute. Further ones count as 0.0.0.0 or ::, so that a flood can't displace the cluster's own flows.</summary>
+    /// <summary>Distinct external addresses per minute. Further ones count as 0.0.0.0 or ::, so that a flood can't displace the cluster's own flows.</summary>
     public const int MaxExternalAddresses = 1024;
 
     private readonly HashSet<IpAddress> _external = [];
@@ -47,6 +47,7 @@ internal sealed class ConnectionSums(NodeName node, TimeProvider time)
         sum = new ConnectionSum(isKnown && sum.First < at ? sum.First : at, sum.Last > at ? sum.Last : at, sum.Counts.PlusConcurrent(counts));
     }
 
+    /// <summary>Notes a loss: traffic that is missing from the flow records, or only estimated.</summary>
     /// <param name="since">The beginning of the loss; null if it is now.</param>
     public void RecordLoss(TrafficLossKind kind, long count, DateTimeOffset? since = null)
     {

@@ -43,7 +43,7 @@ internal sealed class DeniedPackets(ConnectionSums sums, Func<CancellationToken,
             sums.RecordLoss(TrafficLossKind.Denied, lost);
     }
 
-    /// <summary>Adds the copies that the meter has dropped to the losses. It is read only after copies arrived, because it drops none otherwise.</summary>
+    /// <summary>Counts the copies that the meter has dropped as unrecorded. The meter is read only after copies arrived, as it drops none otherwise.</summary>
     public async Task CountLossesAsync(CancellationToken cancellationToken)
     {
         if (!_isMeterDue || await meterDrops(cancellationToken) is not { } dropped)

@@ -67,7 +67,9 @@ internal sealed class FlowResolver(NodeName node, ImmutableArray<Cidr> notMasque
     public bool IsTranslatedByHost(TrafficFlow flow) => flow.Verdict != TrafficVerdict.Denied && (flow.Service is null || !flow.HasEndpoint)
         && IsLocalPod(flow.Source) && _translatedByHost.ContainsKey((flow.Target.Address, flow.Protocol, flow.Port));
 
-    /// <summary>For a leg to kube-proxy, keeps only the attempts that got no endpoint. The host's entries have the others.</summary>
+    /// <summary>
+    /// Removes what the host's conntrack entries already count. Of a leg from a pod to kube-proxy, only the failed attempts remain, which got no endpoint.
+    /// </summary>
     /// <returns>Null if nothing remains.</returns>
     public TrafficRecord? WithoutTranslated(TrafficRecord record)
     {

@@ -5,7 +5,7 @@ using Prometheus;
 
 namespace Fabric.FlowRecords.Agent;
 
-/// <summary>Traffic by namespace and verdict, and the losses of flow records. Lives on the event loop.</summary>
+/// <summary>Metrics of the traffic by namespace and verdict, and of the traffic that is missing from the flow records. Lives on the event loop.</summary>
 internal sealed class TrafficMetrics(NodeMetrics metrics) : ITrafficListener, IMetricSource
 {
     /// <summary>The limit for each metric. Further pairs of namespaces are counted as <see cref="Other"/>.</summary>
@@ -48,7 +48,7 @@ internal sealed class TrafficMetrics(NodeMetrics metrics) : ITrafficListener, IM
 
     public Task CollectAsync(NodeMetrics all, AgentStatus status, CancellationToken cancellationToken)
     {
-        // A rate needs a first sample.
+        // Publish the counters at 0, because Prometheus' rate() would miss the first increase of a series that did not exist before.
         foreach (var kind in (TrafficLossKind[])[TrafficLossKind.Events, TrafficLossKind.Denied, TrafficLossKind.Flows])
             Lost.WithLabels(EnumNames.Of(kind)).Publish();
         _ = (Connections, Bytes, Outcomes);

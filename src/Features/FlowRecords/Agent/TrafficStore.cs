@@ -20,6 +20,7 @@ internal sealed class TrafficStore(string path, NodeName node, Retention retenti
     /// <summary>Why the last write failed; null if it did not.</summary>
     public string? Fault { get; private set; }
 
+    /// <param name="losses">The time ranges in which the records are incomplete or estimated.</param>
     /// <param name="isLast">True when the agent stops.</param>
     public void Write(IReadOnlyCollection<TrafficRecord> records, IReadOnlyCollection<TrafficLoss> losses, bool isLast,
         params IReadOnlyCollection<RecordedPod> pods)

@@ -10,6 +10,7 @@ namespace Fabric.FlowRecords;
 /// <summary>The flow records of several nodes, merged and filtered.</summary>
 /// <param name="Records">Oldest first.</param>
 /// <param name="Omitted">The number of flows omitted because of the nodes' limits; some of them may match the filter.</param>
+/// <param name="Losses">The time ranges in which a node's records are incomplete or estimated.</param>
 /// <param name="Unresponsive">The nodes whose records are missing.</param>
 internal sealed record ClusterTraffic(
     ImmutableArray<TrafficRecord> Records, int Omitted, ImmutableArray<TrafficLoss> Losses, ImmutableArray<UnresponsiveNode> Unresponsive)

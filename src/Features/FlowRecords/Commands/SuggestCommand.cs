@@ -77,7 +77,7 @@ internal sealed class SuggestCommand(CommonOptions common)
         return [.. services.Frontends.Where(f => f.ExternalTrafficPolicy == TrafficPolicy.Cluster).Select(f => $"{f.Namespace}/{f.Name}")];
     }
 
-    /// <summary>Fetches the last day's pods. An agent that does not watch policies does not know them, so only the flow records are used then.</summary>
+    /// <summary>Fetches each node's pods of the last day, with their labels, and its Service CIDRs. An agent that does not watch policies lacks them.</summary>
     private static async Task<List<ConnectionsResult>> QueryNodesAsync(AgentClient agent, MembersResult members, CancellationToken cancellationToken)
     {
         var (path, json, results) = ($"{PolicyPaths.Connections}?most=0", PolicyResultJson.Default.ConnectionsResult, new List<ConnectionsResult>());

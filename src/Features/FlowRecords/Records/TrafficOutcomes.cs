@@ -14,7 +14,7 @@ public enum TrafficOutcome
     [JsonStringEnumMemberName("refused")]
     Refused = 2,
 
-    /// <summary>Nothing came back. Of UDP, only DNS queries count, because other senders may not expect an answer.</summary>
+    /// <summary>Nothing came back. UDP counts only for DNS, and for a server that has answered this client before, because others may never answer.</summary>
     [JsonStringEnumMemberName("unanswered")]
     Unanswered = 3,
 

@@ -5,8 +5,11 @@ using Fabric.Messages;
 namespace Fabric.FlowRecords;
 
 /// <summary><c>/v1/traffic</c>: a node's flow records of a time range, one for each flow.</summary>
-/// <param name="Records">Denied and audited flows first, then the largest. Some may match the filter only once merged with the peer node's record.</param>
+/// <param name="Records">
+/// Denied and audited flows first, then those with failed attempts, then the largest. Some may match the filter only once merged with the peer node's record.
+/// </param>
 /// <param name="Omitted">The number of flows omitted because of the limit, whether they match the filter or not.</param>
+/// <param name="Losses">The time ranges in which the records are incomplete or estimated.</param>
 /// <param name="Denials">The minutes with denied connections, if the query asks for them.</param>
 public sealed record TrafficResult(
     NodeName Node, ImmutableArray<TrafficRecord> Records, [property: JsonPropertyName("leftOut")] int Omitted,

@@ -65,7 +65,8 @@ public static class AttemptReader
         return TrafficReader.FromUnixMs(connection.Query("SELECT recorded_until FROM meta"));
     }
 
-    /// <summary>Builds the SQL query for attempts. The newest first. A denied flow has an odd id and no outcomes.</summary>
+    /// <summary>Builds the SQL query for attempts, newest first.</summary>
+    /// <remarks>Denied attempts have no outcome rows, so they are read from the totals. Only denied and audited flows have an odd id.</remarks>
     private static string Query(bool hasOutcomes, bool onlyFailed)
     {
         const string Range = "width = ?1 AND start >= ?2 AND start < ?3 AND last >= ?4 AND first <= ?5";

@@ -19,7 +19,7 @@ public sealed class TrafficBuilder : IDisposable
         _connection.Execute("PRAGMA journal_mode = OFF");
         _flow = _connection.Prepare("INSERT OR IGNORE INTO flow VALUES(?1, 0, ?2)");
         _pod = _connection.Prepare("INSERT OR REPLACE INTO pod VALUES(?1, ?2, ?3, ?4)");
-        _tables = new[] { TrafficTable.Total, TrafficTable.Outcome, TrafficTable.Note }.ToDictionary(table => table.Name, table =>
+        _tables = new[] { TrafficTable.Total, TrafficTable.Outcome, TrafficTable.MinuteCounts }.ToDictionary(table => table.Name, table =>
             (table, _connection.Prepare($"INSERT OR REPLACE INTO {table.Name} VALUES({string.Join(", ", Enumerable.Repeat('?', table.Columns))})")));
         _connection.Execute("BEGIN");
     }

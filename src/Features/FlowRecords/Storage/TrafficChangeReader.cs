@@ -48,7 +48,7 @@ public sealed class TrafficChangeReader(string path)
             if (hour < connection.Query("SELECT minutes_from FROM meta"))
                 ReadNumericRows(connection, table, $"width = {Hour} AND start = {hour}", add);
         }
-        ReadNumericRows(connection, TrafficTable.Note, minutes, add);
+        ReadNumericRows(connection, TrafficTable.MinuteCounts, minutes, add);
         if (HasPods(connection))
             ReadPods(connection, first, last, add);
     }
@@ -70,7 +70,7 @@ public sealed class TrafficChangeReader(string path)
             if (!IsNew(hash))
                 continue;
             add($"{table.Name}/{string.Join('/', values.Take(table.KeyColumns))}", row => Array.ForEach(values[table.KeyColumns..], row.Write7BitEncodedInt64));
-            if (table != TrafficTable.Note && _flows.Add(values[FlowColumn]) && flow.Bind(1, values[FlowColumn]).Step())
+            if (table != TrafficTable.MinuteCounts && _flows.Add(values[FlowColumn]) && flow.Bind(1, values[FlowColumn]).Step())
                 add($"flow/{values[FlowColumn]}", row => row.Write(flow.Text(0)));
             flow.Reset();
         }

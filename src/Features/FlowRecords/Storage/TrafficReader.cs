@@ -99,6 +99,7 @@ public static class TrafficReader
         }
     }
 
+    /// <summary>Reads the <c>note</c> table: the traffic that could not be recorded (losses), and each minute's denied connections.</summary>
     private static (ImmutableArray<TrafficLoss>, ImmutableArray<DeniedMinute>) ReadLossesAndDenials(
         SqliteConnection connection, NodeName node, long since, long until)
     {

@@ -4,10 +4,12 @@ namespace Fabric.FlowRecords;
 /// <param name="KeyColumns">The number of leading columns that form its primary key.</param>
 internal sealed record TrafficTable(string Name, int Columns, int KeyColumns)
 {
+    /// <summary>Each flow's connections, packets and bytes, by minute and by hour.</summary>
     public static TrafficTable Total { get; } = new("total", 12, 3);
 
+    /// <summary>Each flow's connection attempts by outcome, by minute and by hour.</summary>
     public static TrafficTable Outcome { get; } = new("outcome", 7, 4);
 
-    /// <summary>The losses and the denied connections of each minute.</summary>
-    public static TrafficTable Note { get; } = new("note", 5, 2);
+    /// <summary>Counts for each minute that belong to no single flow: the traffic that could not be recorded, by cause, and the denied connections.</summary>
+    public static TrafficTable MinuteCounts { get; } = new("note", 5, 2);
 }

@@ -53,6 +53,7 @@ public sealed class TrafficWriter : IDisposable
     }
 
     /// <summary>Writes atomically.</summary>
+    /// <param name="losses">The time ranges in which the records are incomplete or estimated.</param>
     /// <param name="pods">The node's own pods, with all properties that policies can select on.</param>
     public void Write(IEnumerable<TrafficRecord> records, IEnumerable<TrafficLoss> losses, DateTimeOffset now, params IEnumerable<RecordedPod> pods) =>
         InTransaction(() =>

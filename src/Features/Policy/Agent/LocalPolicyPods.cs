@@ -138,7 +138,8 @@ internal sealed class LocalPolicyPods(TimeProvider time, Action<PodInfo> set, Ac
             set(info);
     }
 
-    /// <summary>The pod from the API, without the addresses that this node assigns: the ports determine who owns those.</summary>
+    /// <summary>The pod from the API, with the addresses of its ports.</summary>
+    /// <remarks>Without a port, it keeps only those of the API's addresses that this node does not assign: another pod may have the others by now.</remarks>
     private PodInfo? BuildPodInfo(TrackedPod entry)
     {
         if (entry.Summary is not { PolicyInfo: { } info } summary)

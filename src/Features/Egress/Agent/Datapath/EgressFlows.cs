@@ -13,7 +13,7 @@ namespace Fabric.Egress.Agent;
 /// </summary>
 /// <remarks>
 /// The host of the pod's node is not involved, and the egress node's bridge evaluates no policies, because both directions pass through the pod's node. A node
-/// has these flows only while an egress object (an EgressAddress) applies to it.
+/// has these flows only while the cluster has an egress object (an EgressAddress). The tunnel key carries the object's cluster-wide number.
 /// </remarks>
 public static class EgressFlows
 {
@@ -45,7 +45,7 @@ public static class EgressFlows
             flows.Add(EgressRedirects.ForwardingFlow(network, cookie, v6));
             var fromPeer = FromTunnel(Family(v6));
             Commit(fromPeer.CtState(CtStates.New | CtStates.Trk));
-            // An earlier connection with these addresses and ports may have taken a different path, as in BridgeFlows.
+            // Also mark an existing conntrack entry: it may be left from an earlier connection with these addresses and ports that took another path.
             Commit(fromPeer.CtState(CtStates.Est | CtStates.Trk, CtStates.Rpl).Reg(EgressLayout.CtViaEgress, 0));
         }
         Add(PipelineTable.Output, EgressPriority.Output.Reply, Match.Any.CtState(CtStates.Rpl | CtStates.Trk).Reg(EgressLayout.CtViaEgress, 1),
@@ -76,7 +76,7 @@ public static class EgressFlows
             yield return flow;
     }
 
-    /// <summary>Accepts from a peer the egress traffic of the pods in one block.</summary>
+    /// <summary>Accepts from a peer the egress traffic of the pods in one CIDR.</summary>
     internal static IEnumerable<Flow> FromPods(NetworkParameters network, Peer peer, Cidr block) => TunnelMatches(network, peer).Select(from =>
         Flow(new Cookie(FlowKind.Peer, peer.OwnerId), PipelineTable.Classifier, FlowPriority.Classifier.KnownSource,
             from.TunId(EgressLayout.ReplyKey.Value, ~(ulong)EgressNumber.Max).From(block), [.. Accept(network)]));
@@ -105,7 +105,7 @@ public static class EgressFlows
             FlowAction.Load(RegisterLayout.OutPort, gateway.Port.Value), Goto(AfterForward));
     }
 
-    /// <summary>The flow for an egress IP that a peer holds. Packets from peers are not forwarded, because their sender's state is stale.</summary>
+    /// <summary>The flow for an egress IP that a peer holds. Only local pods' packets match: a peer that sends its own here has stale state.</summary>
     /// <param name="peer">Null: no node holds the address, or that node is unreachable. The pods' egress traffic is dropped.</param>
     public static Flow ForRemoteIp(NetworkParameters network, EgressNumber number, bool v6, Peer? peer, ulong ownerId)
     {

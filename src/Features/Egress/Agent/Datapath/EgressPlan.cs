@@ -13,7 +13,7 @@ namespace Fabric.Egress.Agent;
 /// <param name="notMasqueraded">Destinations that pods always reach from their own node.</param>
 public sealed class EgressPlan(ImmutableArray<Cidr> notMasqueraded) : IFlowSource
 {
-    /// <summary>The kind of the ids under which the plan groups each pod's flows.</summary>
+    /// <summary>The plan groups flows by an owner id. This is the kind of the id that owns one pod's flows.</summary>
     private const string PodKind = "pod-egress";
 
     private static readonly bool[] s_families = [false, true];

@@ -18,7 +18,8 @@ public static class EgressRoutes
     /// <summary>An interface's table has this number plus the interface's index.</summary>
     internal const uint FirstTable = 0xFAB1_0000;
 
-    private const byte Static = 4;
+    /// <summary>RTPROT_STATIC in rtnetlink(7).</summary>
+    private const byte StaticProtocol = 4;
 
     /// <summary>Makes rules and tables match these egress IPs. Without any, all are removed.</summary>
     /// <returns>A description of each change.</returns>
@@ -30,7 +31,7 @@ public static class EgressRoutes
         var actual = host.ListRules().Where(r => r is { Priority: Priority, Table: > FirstTable }).ToList();
         var desired = egress.Count == 0 ? [] : RulesFor(host, egress);
         var changes = new List<string>();
-        // A table is found by its rules, so it has routes only while it has a rule.
+        // Tables are found only through their rules. So a rule is added before its table's routes, and deleted after them.
         foreach (var rule in desired.Except(actual))
         {
             host.AddRule(rule);
@@ -72,7 +73,7 @@ public static class EgressRoutes
                 .Where(r => r.LinkIndex == link && r.Kind == RouteKind.Unicast && r.Table != table
                     && (r.Table == Route.MainTable || r.Destination.PrefixLength == 0))
                 .OrderBy(r => r.Table != Route.MainTable).ThenBy(r => r.Metric ?? 0).DistinctBy(r => r.Destination)
-                .Select(r => r with { Table = table, Protocol = Static, Source = null }),
+                .Select(r => r with { Table = table, Protocol = StaticProtocol, Source = null }),
         ];
     }
 

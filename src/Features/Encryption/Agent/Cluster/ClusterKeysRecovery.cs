@@ -12,7 +12,7 @@ internal static class ClusterKeysRecovery
         var encryption = state.Encryption;
         if (encryption.Keys.IsEmpty)
             return null;
-        // The journal does not have the peers' modes. Each peer corrects its entry.
+        // The journal does not say which peers are in strict mode, so this node's mode is assumed for all. Each peer then corrects its entry.
         var members = encryption.ByPeer.Values
             .Append(new EncryptionPeer(node.Options.NodeName, node.NodeUid, node.Options.Encryption.Port, encryption.Keys, null))
             .Select(peer => new ClusterKeyEvent.KeysPublished(peer.Peer, peer.PeerUid, peer.Port, peer.Keys, encryption.Mode == EncryptionMode.Strict));

@@ -13,7 +13,7 @@ internal static partial class FirewallCounters
     /// <summary>Outside the priorities of iptables and firewalld, which lie between -450 and 300.</summary>
     private const int First = -1000, Last = 1000;
 
-    /// <summary>The first stage ends in the input hook, because routing applies <c>rp_filter</c>.</summary>
+    /// <summary>The prerouting stage ends in the input hook, so that it includes the drops by <c>rp_filter</c>, which happen during routing.</summary>
     private static readonly (FirewallStage Stage, Chain Before, Chain After)[] s_stages =
     [
         (FirewallStage.Prerouting, new("prerouting", First), new("input", First)),

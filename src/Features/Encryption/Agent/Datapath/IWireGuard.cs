@@ -9,6 +9,7 @@ namespace Fabric.Encryption.Agent;
 public interface IWireGuard
 {
     /// <summary>Creates a key with its devices. The kernel derives the public key, and so proves that it can use it.</summary>
+    /// <param name="generation">A counter that each key rotation increments.</param>
     Task<OwnKey> CreateKeyAsync(int generation, CancellationToken cancellationToken);
 
     Task<WireGuardStatus> ReadAsync(CancellationToken cancellationToken);
@@ -21,7 +22,7 @@ public interface IWireGuard
 /// <summary>The settings that are fixed while the agent runs.</summary>
 /// <param name="OverlayPort">0 for GRE.</param>
 /// <param name="Port">The first of this node's consecutive UDP ports, one for each WireGuard device.</param>
-/// <param name="MtuBytes">The largest tunnel packet. WireGuard fragments its own packet if that exceeds the underlay's MTU.</param>
+/// <param name="MtuBytes">The size of the largest tunnel packet. WireGuard fragments its own packet if that exceeds the underlay's MTU.</param>
 public sealed record WireGuardSettings(int OverlayPort, ImmutableArray<IpAddress> Vteps, int Port, int MtuBytes)
 {
     private const byte Udp = 17, Gre = 47;

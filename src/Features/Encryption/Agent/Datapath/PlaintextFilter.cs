@@ -9,7 +9,7 @@ namespace Fabric.Encryption.Agent;
 /// <summary>The nftables chains that keep pods' plaintext off the underlay.</summary>
 /// <remarks>
 /// They drop and count tunnel packets to an encrypted peer that would bypass WireGuard. In strict mode they drop all tunnel packets outside WireGuard, and all
-/// pod packets outside a tunnel. The parsers do not compare with this agent's rules, because the previous agent may have written the table.
+/// pod packets outside a tunnel. The parsers check only the table's outline, not the exact rules, because the previous agent may have written it.
 /// </remarks>
 internal sealed partial class PlaintextFilter(WireGuardSettings settings)
 {

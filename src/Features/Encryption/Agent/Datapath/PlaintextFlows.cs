@@ -34,7 +34,8 @@ internal sealed class PlaintextFlows(bool wantsStrictMode) : IFlowSource
     private IEnumerable<Flow> BuildFlows(NetworkParameters network, ulong ownerId)
     {
         var (gateway, unmarked) = (network.Gateway!, Match.Any.PktMark(0, DecryptedMark.Bit));
-        // The host routes unencapsulated packets from the underlay to the gateway port. Those that it only hands back to the bridge keep their mark.
+        // Plaintext from remote pods can also enter through the gateway port, routed there from the underlay by the host.
+        // A decrypted packet that went from the bridge to the host and comes back there still has its mark, and passes.
         var routed =
             from cluster in network.ClusterCidrs
             from remotePods in CidrSets.Subtract(cluster, gateway.PodCidrs.Concat(_prefixes).Where(cluster.Contains))

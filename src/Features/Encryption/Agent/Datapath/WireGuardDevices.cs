@@ -33,6 +33,7 @@ internal sealed class WireGuardDevices(RouteNetlink host, WireGuardSettings sett
                     new SessionStatistics(link.Name, peer.Endpoint?.ToString(), peer.LastHandshake, peer.ReceivedBytes, peer.SentBytes);
             }
         }
+        // A key is installed on two devices, and counts only if both are up.
         return ([.. keys.CountBy(key => key).Where(key => key.Value > 1).Select(key => key.Key)], sessions.ToImmutable(), links);
     }
 
@@ -124,7 +125,7 @@ internal sealed class WireGuardDevices(RouteNetlink host, WireGuardSettings sett
     private bool BringUp(int device, Link link, WireGuardDevice actual)
     {
         var port = settings.Port + device;
-        // The main table has no route to a peer through this device. WireGuard checks the source itself.
+        // rp_filter would drop the peers' packets, because the main table has no route to them through this device. WireGuard checks the source itself.
         SetIfDifferent($"net/ipv4/conf/{link.Name}/rp_filter", "0");
         if (settings.Vteps.Any(vtep => vtep.IsV6))
             SetIfDifferent($"net/ipv6/conf/{link.Name}/disable_ipv6", "0");

@@ -36,15 +36,16 @@ internal sealed class KeyPublisher(NodeParameters node, ClusterLink cluster, Str
                 await _wake.WaitAsync(cancellationToken);
                 continue;
             }
-            var fault = await entities.Get(ClusterKeys.Stream).AskAsync(command, cancellationToken) switch
+            var result = await entities.Get(ClusterKeys.Stream).AskAsync(command, cancellationToken);
+            var reason = result switch
             {
                 AskResult.Rejected rejected => rejected.Reason.Message,
-                AskResult.Unavailable unavailable => $"this node's WireGuard keys can't be published: {unavailable.Reason}",
+                AskResult.Unavailable unavailable => unavailable.Reason,
                 _ => null,
             };
-            if (fault is not null && Fault is null)
-                log.LogWarning("{Problem}", fault);
-            Fault = fault;
+            if (reason is not null && Fault is null)
+                log.LogWarning("this node's WireGuard keys can't be published: {Reason}", reason);
+            Fault = result is AskResult.Unavailable ? $"this node's WireGuard keys can't be published: {reason}" : reason;
             await Task.Delay(MinInterval, time, cancellationToken);
         }
     }

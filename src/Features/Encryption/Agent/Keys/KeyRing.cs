@@ -9,8 +9,8 @@ namespace Fabric.Encryption.Agent;
 
 /// <summary>Creates this node's WireGuard keys, and deletes each when no peer uses it any more.</summary>
 /// <remarks>
-/// Handshakes show whether a key is in use: the kernel repeats them even while the peer's agent is down. So such a peer is not cut off, and a dead peer delays
-/// nothing. Lives on the event loop.
+/// Handshakes show whether a key is in use: the kernel repeats them even while the peer's agent is down. So such a peer is not cut off, and a dead node does
+/// not delay the deletion. Lives on the event loop.
 /// </remarks>
 internal sealed class KeyRing(
     NodeParameters node, NodeProjection projection, IWireGuard wireGuard, IKeyStore store, HandshakeTracker handshakes, TimeProvider time, ILogger<KeyRing> log)

@@ -55,6 +55,7 @@ internal sealed class OutcomeHints
         ? true
         : SeesAllTranslations && _translated.IsComplete ? false : null;
 
+    /// <summary>A hash that identifies an attempt. The source port is ignored for protocols without ports.</summary>
     private static int IdOf(byte protocol, IpAddress source, ushort sourcePort, IpAddress target, ushort port) =>
         HashCode.Combine(protocol, source, port == 0 ? 0 : sourcePort, target, port);
 

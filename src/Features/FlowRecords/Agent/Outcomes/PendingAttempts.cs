@@ -82,21 +82,21 @@ internal sealed class PendingAttempts(ConnectionSums sums, OutcomeHints hints)
     private static bool ExpectsAnswer(in ConnectionKey key) =>
         key is { Protocol: PortRange.Tcp or PortRange.Sctp or 1 or 58 } or { Port: DnsLayout.DnsPort } or { OriginalTarget.Port: DnsLayout.DnsPort };
 
-    private static int PairOf(in ConnectionKey key) => HashCode.Combine(key.Zone, key.Source, key.Target, key.Port);
+    private static int ClientAndServerHash(in ConnectionKey key) => HashCode.Combine(key.Zone, key.Source, key.Target, key.Port);
 
     private void RememberServer(in ConnectionKey key, DateTimeOffset now)
     {
         if (key.Protocol != PortRange.Udp || ExpectsAnswer(key))
             return;
         _responsiveServers.Expire(now);
-        _responsiveServers.Set(PairOf(key), true);
+        _responsiveServers.Set(ClientAndServerHash(key), true);
     }
 
     private bool TryRecordFailure(Attempt attempt, in ConnectionKey key, ushort sourcePort, bool isReset, DateTimeOffset now)
     {
         var error = isReset ? TrafficOutcome.Refused : hints.ErrorOf(key, sourcePort);
         _responsiveServers.Expire(now);
-        if (error is null && !((ExpectsAnswer(key) || _responsiveServers.Get(PairOf(key))) && now - attempt.StartedAt >= s_timeout))
+        if (error is null && !((ExpectsAnswer(key) || _responsiveServers.Get(ClientAndServerHash(key))) && now - attempt.StartedAt >= s_timeout))
             return false;
         if (error is null)
             RememberServer(key, now);

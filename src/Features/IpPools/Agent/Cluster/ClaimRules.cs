@@ -7,7 +7,7 @@ namespace Fabric.IpPools.Agent;
 /// <summary>Allocates addresses to PodIPClaims, and binds the claims to pods.</summary>
 internal static class ClaimRules
 {
-    /// <summary>Every node keeps all claims in memory, and has flows for each bound one.</summary>
+    /// <summary>The cluster's limit, because every node keeps all claims in memory, and has flows for each bound one.</summary>
     public const int MaxClaims = 50_000;
 
     public static Decision Reserve(Allocations state, ImmutableArray<ClaimRequest> requests)

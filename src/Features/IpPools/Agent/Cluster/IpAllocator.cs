@@ -11,7 +11,8 @@ namespace Fabric.IpPools.Agent;
 /// <remarks>Nodes and the leader write this stream by compare-and-set (docs/decisions/0046-ip-pools.md).</remarks>
 public sealed class IpAllocator : IReplicatedEntity<Allocations>
 {
-    /// <summary>Keeps a commit with the longest names below <see cref="ClusterStoreLimits.MaxCommitBytes"/>. The caller repeats its command.</summary>
+    /// <summary>Keeps a commit below <see cref="ClusterStoreLimits.MaxCommitBytes"/>, even with the longest names.</summary>
+    /// <remarks>If a command needs more events, the caller must repeat it for the rest.</remarks>
     public const int MaxEventsPerCommit = 500;
 
     /// <summary>Writers need not check that all members' versions can read these events: the leader adds no pool before the upgrade is final.</summary>

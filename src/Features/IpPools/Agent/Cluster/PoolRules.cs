@@ -7,7 +7,7 @@ namespace Fabric.IpPools.Agent;
 /// <summary>Validates changes to PodIPPools. A pool can only grow, and can be removed only when it is unused.</summary>
 internal static class PoolRules
 {
-    /// <summary>Every node has flows, routes and nftables rules for each subnet.</summary>
+    /// <summary>The limit for all pools together, because every node has flows, routes and nftables rules for each subnet.</summary>
     public const int MaxSubnets = 2_000;
 
     public static IEnumerable<UsedRange> RangesOf(IEnumerable<IpPool> pools) =>
@@ -23,7 +23,8 @@ internal static class PoolRules
         if (current?.Subnets.Except(pool.Subnets).FirstOrDefault() is { } dropped)
         {
             var blocks = pool.Allocation == PoolAllocation.Blocks ? $" with blockPrefixLength {dropped.BlockPrefixLength}" : "";
-            return Decision.Reject(RejectionCode.NetworkExists, $"a subnet can't be changed or removed: list {dropped.Cidr}{blocks} again, and append others");
+            return Decision.Reject(RejectionCode.NetworkExists,
+                $"a subnet can't be changed or removed: list {dropped.Cidr}{blocks} in spec.subnets again. To get more addresses, append a new subnet");
         }
         var others = RangesOf(state.Pools.Remove(pool.Name).Values).ToList();
         if (others.Count + pool.Subnets.Length > MaxSubnets)

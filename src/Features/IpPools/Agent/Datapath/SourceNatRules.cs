@@ -9,7 +9,10 @@ using Fabric.Messages;
 
 namespace Fabric.IpPools.Agent;
 
-/// <summary>Exempts PodIPPool addresses from SNAT to kube-proxy's ClusterIPs, and with <c>masquerade: false</c> also to external destinations.</summary>
+/// <summary>
+/// The nftables rules that let pods with PodIPPool addresses keep their source address: on connections to ClusterIPs, which kube-proxy would masquerade,
+/// and with <c>masquerade: false</c> also on those to external destinations.
+/// </summary>
 /// <param name="Peers">Other nodes. Connections to them stay masqueraded: a node would reply through its bridge, which has not seen the request.</param>
 internal sealed record SourceNatRules(ImmutableArray<IpPool> Pools, ImmutableSortedDictionary<NodeName, TunnelEvent.TunnelOpened> Peers)
     : IHostSetup, INodeRules

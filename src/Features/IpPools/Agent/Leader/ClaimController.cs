@@ -21,7 +21,7 @@ internal sealed class ClaimController(LeaderTerm term, IKubernetesApi api, Known
     private readonly QuarantineTimer<string, IpClaim> _missing = new(term.Time);
     private readonly ObjectWriter _writer = new(api, term.Time, log);
 
-    /// <summary>The objects whose status is up to date. A reconcile pass skips them.</summary>
+    /// <summary>The objects whose status is up to date, each with the claim that the status shows. A pass skips them until the claim changes.</summary>
     private readonly ConditionalWeakTable<ObservedClaim, IpClaim> _inSync = [];
 
     private (object? Objects, object? State, long Namespaces) _reconciled;
@@ -56,7 +56,7 @@ internal sealed class ClaimController(LeaderTerm term, IKubernetesApi api, Known
         changed.ForEach(observed => Publish(observed, refusals.GetValueOrDefault(observed.Key)));
         _writer.Commit();
         _reconciled = (next is null ? objects : null, before, labels);
-        // A command may have read other nodes' events, and a release may allow a pool's removal.
+        // Run again at once if the state has changed: a command may have loaded other nodes' events, and a release may allow a pool's removal.
         return ReferenceEquals(before, State) ? next : TimeSpan.Zero;
     }
 

@@ -91,7 +91,7 @@ internal sealed class PoolController(LeaderTerm term, PoolWatch poolWatch, IKube
             }
             else if (refusal?.Reason == ReadyCondition.UpgradePending)
             {
-                // Finalizing can't be undone, so only a pool that would be accepted may ask for it.
+                // Finalizing an upgrade can't be undone. So ask the operator for it only if the pool would be accepted afterwards.
                 if (await ReadUsedRangesAsync(cancellationToken) is not { } used)
                     return term.ReportAndRequeue(RangesUnknown(observed));
                 if (PoolRules.Set(State, observed.Pool!, used) is Decision.Rejected rejected)
@@ -104,7 +104,7 @@ internal sealed class PoolController(LeaderTerm term, PoolWatch poolWatch, IKube
         _writer.Commit();
         if (!refusals.Exists(entry => entry.Refusal?.Reason == ReadyCondition.UpgradePending))
             return null;
-        // The leader finalizes an upgrade after this step.
+        // A pool waits for the newest event format. On a newly installed cluster, this makes the leader enable it without the usual delay.
         term.NeedsNewestFormat = true;
         return LeaderTerm.RetryAfter;
     }
@@ -132,7 +132,7 @@ internal sealed class PoolController(LeaderTerm term, PoolWatch poolWatch, IKube
     private async Task<List<UsedRange>?> ReadUsedRangesAsync(CancellationToken cancellationToken)
     {
         var used = await UsedRanges.ReadAsync(term, this, cancellationToken);
-        // Nodes would no longer reach the hosts in such a subnet.
+        // A pool must not overlap the nodes' own subnets, or the nodes would no longer reach the hosts there.
         used?.AddRange(term.Interfaces.Subnets.Select(subnet => UsedRange.Of(subnet, "a subnet of the nodes")));
         return used;
     }

@@ -66,7 +66,7 @@ internal sealed class PoolBlockManager(LocalPools local, LocalBlocks blocks, All
     {
         if (local.BlocksOf(pool, block.IsV6).Any(used => used.Cidr == block))
             return null;
-        // An addition whose outcome was unknown may still have reached the journal.
+        // Remove it locally first: an earlier attempt to add the block may have reached the journal although it reported no success.
         return await blocks.RemoveAsync(LocalPools.IdOf(pool, block.IsV6), block, "it is empty")
             ?? await local.AskAsync(pool, new IpAllocator.Command.ReleaseBlock(cluster.Self, block), null, token);
     }, cancellationToken);

@@ -32,7 +32,8 @@ internal sealed class MissedPoolReporter(
         {
             if (observed is { Rejection: { } reason, Selection: { AutoAssign: true, Overflow: false } selection } && observed.Name != pool?.Name
                 && !(selection.Priority < pool?.Selection.Priority) && selector.LabelsOf(pod).Match(selection) == true)
-                kubernetes.Report(pod, PoolIgnored, $"PodIPPool {observed.Name} selects this pod, but is not in effect: {reason}. Then delete the pod");
+                kubernetes.Report(pod, PoolIgnored,
+                    $"PodIPPool {observed.Name} selects this pod, but is not in effect: {reason}. Correct the pool, and then delete the pod");
         }
     }
 

@@ -43,7 +43,7 @@ internal abstract record PoolChoice
 
     private static PoolChoice ChooseFrom(IEnumerable<IpPool> pools, PoolSelectorLabels pod, string? requested)
     {
-        // A pod that can't be read may have an annotation for any pool that permits it.
+        // While the Pod can't be read, pools without autoAssign are candidates too, because its annotation may name one of them.
         var candidate = requested is not null
             ? pools.FirstOrDefault(pool => pool.Name == requested)
             : ByPriority(pools).FirstOrDefault(pool =>

@@ -201,7 +201,7 @@ internal static class PolicyFlows
     private static bool AllowsLaterFragments(PolicyRule rule, PortRange? ports) =>
         rule.Action == PolicyAction.Accept && ports is { Protocol: PortRange.Udp, IsAll: false };
 
-    /// <summary>Restricts a pod's match to the number that a named port has there, if the rule has one.</summary>
+    /// <summary>Restricts a match on a pod to the port number that the rule's named port has in that pod. A null port leaves the match as it is.</summary>
     private static IEnumerable<Match> ToNamedPort(Match pod, PolicyRule rule, PortRange? port, bool isUserspace) =>
         isUserspace && AllowsLaterFragments(rule, port) ? pod.ToPorts(port).Append(pod.LaterFragments()) : pod.ToPorts(port);
 

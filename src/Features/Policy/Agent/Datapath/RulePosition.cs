@@ -41,7 +41,7 @@ public sealed record RulePosition(PipelineTable Table, ushort Priority, ushort V
                     table, (ushort)(PolicyPriority.Rules.RuleBase + rule.Id / RulesPerPriority % Priorities), PolicyPriority.Rules.ConjunctionVerdict,
                     clauses + 1, VerdictOf(rule));
         }
-        // A ClusterNetworkPolicy rule with both numbered and named ports becomes two rules, which may allow the same packet.
+        // Each rank has two priorities: a ClusterNetworkPolicy rule with both numbered and named ports becomes two rules, which may match the same packet.
         var priority = (ushort)(PolicyPriority.Rules.OrderedRuleMax - 2 * orders.RankOf(rule.Order) - (rule.MatchesAll || rule.HasNamedPorts ? 1 : 0));
         return new RulePosition(table, priority, priority, clauses, VerdictOf(rule));
     }
@@ -79,7 +79,7 @@ public sealed record RulePosition(PipelineTable Table, ushort Priority, ushort V
     };
 }
 
-/// <summary>Ranks the orders of ClusterNetworkPolicy rules, so that each gets its own OpenFlow priorities.</summary>
+/// <summary>Maps each ClusterNetworkPolicy rule's order (its position in the evaluation) to a rank, which has its own OpenFlow priorities.</summary>
 internal sealed class RuleOrders
 {
     private const int MaxRanks = 29_900;

@@ -107,7 +107,8 @@ internal sealed class ClusterPods
     }
 
     /// <summary>
-    /// Adds a deleted pod with those of its addresses that are still free: a rule can't distinguish it from the next pod with the same address.
+    /// Adds a pod from the nodes' records: a deleted one, or a new one whose address the API does not show yet. It gets only those of its addresses that
+    /// are still free, because a rule can't distinguish it from the next pod with the same address.
     /// </summary>
     /// <param name="records">The pod's records, newest first. There may be several, because a StatefulSet recreates pods under the same name.</param>
     private void AddRecordedPod(ImmutableArray<RecordedPod> records)

@@ -29,7 +29,7 @@ internal sealed class PodIndexHandover(IPeerSource leader, Func<bool> isSuccesso
             }
             catch (IOException e)
             {
-                // A second response would have another version, and lack the deletions in between.
+                // Don't retry after a partial copy: a second response would have a newer resourceVersion, and pods deleted in between would stay cached.
                 if (version is not null || time.GetElapsedTime(startedAt) > Timeout)
                     return Abandon(e.Message);
             }
