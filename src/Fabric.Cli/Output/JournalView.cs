@@ -13,12 +13,12 @@ internal static class JournalView
         void Line(string name, string value) => output.Write($"{name,-11}{value}\n");
         string Time(DateTimeOffset? time) => Humanize.Time(time, now);
 
-        var (journal, horizon) = (info.Journal, info.Journal.Extent);
-        Line("journal", $"{info.Path}, format {journal.Format}, {Humanize.Bytes(horizon.SizeBytes)} ({Humanize.Bytes(journal.FreeBytes)} free), "
+        var (journal, extent) = (info.Journal, info.Journal.Extent);
+        Line("journal", $"{info.Path}, format {journal.Format}, {Humanize.Bytes(extent.SizeBytes)} ({Humanize.Bytes(journal.FreeBytes)} free), "
             + $"log {Humanize.Bytes(journal.LogBytes)}");
-        Line("events", $"{journal.Kinds.Sum(k => k.Events)}, #{horizon.FirstOrdering} to #{horizon.LastOrdering}, "
-            + $"{Time(horizon.FirstTime)} to {Time(horizon.LastTime)}");
-        Line("horizon", horizon.DroppedThrough == 0 ? "nothing was ever dropped" : $"nothing is missing after #{horizon.DroppedThrough}");
+        Line("events", $"{journal.Kinds.Sum(k => k.Events)}, #{extent.FirstOrdering} to #{extent.LastOrdering}, "
+            + $"{Time(extent.FirstTime)} to {Time(extent.LastTime)}");
+        Line("dropped", extent.DroppedThrough == 0 ? "no events" : $"events up to #{extent.DroppedThrough}; nothing is missing after that");
         Line("states", (journal.StatesFrom is { } from ? $"every state from #{from} on can be rebuilt" : "none can be rebuilt")
             + $"; {journal.States.Length} state snapshots");
         Line("streams", $"{journal.Streams}, with {journal.StreamSnapshots} snapshots; {journal.Texts} texts");
@@ -26,7 +26,7 @@ internal static class JournalView
             ? $"{Humanize.Duration(retention.Age)}, {Humanize.Bytes(retention.SizeBytes)}; compacted {Time(journal.CompactedAt)}"
             : "not compacted yet");
         if (journal.Uncovered is { } uncovered)
-            Line("held by", $"{uncovered.Stream} since #{uncovered.Ordering}, {Time(uncovered.Time)}: compaction keeps events that no snapshot covers");
+            Line("kept", $"{uncovered.Stream} since #{uncovered.Ordering}, {Time(uncovered.Time)}: compaction keeps events that no snapshot covers");
         if (info.Gaps.IsEmpty)
             Line("gaps", "none");
         foreach (var gap in info.Gaps)

@@ -44,7 +44,10 @@ public sealed class SingletonHost(IClusterStore store, ClusterSettings settings,
     /// </summary>
     public Action<string?> StoreFaulted { get; init; } = _ => { };
 
-    /// <summary>A leader that is no longer a candidate loses the lease after this long without a renewal. It renews after three fifths of this time.</summary>
+    /// <summary>
+    /// A leader that the Akka cluster no longer lists as a candidate loses the lease after this long without a renewal. A running leader renews sooner,
+    /// every fifth of the lease duration.
+    /// </summary>
     private TimeSpan TakeoverTimeout => settings.LeaseDuration / 3;
 
     /// <summary>Runs leader election and the singletons until cancelled, and then releases the lease at once.</summary>
@@ -260,7 +263,7 @@ public sealed class SingletonHost(IClusterStore store, ClusterSettings settings,
     private void ReportFaults(ImmutableArray<string> faults, string? storeFault)
     {
         foreach (var fault in faults.Except(Status.Faults))
-            log.LogInformation("{Problem}", fault);
+            log.LogInformation("the leader found a problem: {Reason}", fault);
         Status = Status with { Faults = faults };
         ReportFaults(storeFault);
     }

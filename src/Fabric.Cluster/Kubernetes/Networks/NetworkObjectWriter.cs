@@ -25,15 +25,17 @@ internal sealed class NetworkObjectWriter(IKubernetesApi api, TimeProvider time,
     private readonly Dictionary<string, CachedWrite> _written = new(StringComparer.Ordinal);
     private readonly Dictionary<string, RejectedWrite> _rejected = new(StringComparer.Ordinal);
     private readonly Backoff _backoff = new(MinRetryAfter, MaxRetryAfter);
-    private string? _lastError;
+    private WriteError? _lastError;
 
     /// <summary>The object that a write returned, cached until the watch delivers it.</summary>
     /// <param name="InformerVersion">The informer's resourceVersion at the time of the write.</param>
     /// <param name="At">A monotonic timestamp.</param>
     private sealed record CachedWrite(string? InformerVersion, NetworkObject Object, NetworkResult Result, Type Change, long At);
 
+    private sealed record WriteError(string? Network, string Reason);
+
     /// <summary>A write that the API server refused, for reasons that concern this object alone.</summary>
-    private sealed record RejectedWrite(string? Version, NetworkResult Result, string Reason, long At);
+    private sealed record RejectedWrite(string? Version, NetworkResult Result, WriteError Error, long At);
 
     /// <summary>Whether the last pass ended early, because the API server did not answer.</summary>
     public bool IsApiUnavailable { get; private set; }
@@ -49,14 +51,14 @@ internal sealed class NetworkObjectWriter(IKubernetesApi api, TimeProvider time,
         }
         IsApiUnavailable = false;
         TimeSpan? next = null;
-        string? error = null;
+        WriteError? error = null;
         foreach (var stored in objects)
         {
             if (!results.TryGetValue(stored.Metadata.Uid!, out var result))
                 continue;
             if (_rejected.GetValueOrDefault(stored.Metadata.Uid!) is { } before && RemainingBackoff(before, stored, result) is { } delay)
             {
-                (error, next) = (error ?? before.Reason, MinDelay(next, delay));
+                (error, next) = (error ?? before.Error, MinDelay(next, delay));
                 continue;
             }
             try
@@ -66,27 +68,26 @@ internal sealed class NetworkObjectWriter(IKubernetesApi api, TimeProvider time,
             catch (KubernetesException e) when (e.IsTransient)
             {
                 // Writes to the other objects would only run into the same timeout.
-                (error, next, IsApiUnavailable) = (ErrorMessage(stored, e), e.RetryAfter ?? _backoff.Next(), true);
+                (error, next, IsApiUnavailable) = (ErrorOf(stored, e), e.RetryAfter ?? _backoff.Next(), true);
                 break;
             }
             catch (KubernetesException e)
             {
-                error ??= ErrorMessage(stored, e);
+                error ??= ErrorOf(stored, e);
                 _rejected[stored.Metadata.Uid!] = new RejectedWrite(
-                    stored.Metadata.ResourceVersion, result, ErrorMessage(stored, e), time.GetTimestamp());
+                    stored.Metadata.ResourceVersion, result, ErrorOf(stored, e), time.GetTimestamp());
                 next = MinDelay(next, MaxRetryAfter);
             }
         }
         if (!IsApiUnavailable)
             _backoff.Reset();
         if (error is not null && error != _lastError)
-            log.LogWarning("{Problem}", error);
+            log.LogWarning("the status of network {Network} can't be written: {Reason}", error.Network, error.Reason);
         _lastError = error;
         return next;
     }
 
-    private static string ErrorMessage(NetworkObject stored, KubernetesException e) =>
-        $"the status of network {stored.Metadata.Name} can't be written: {e.Message}";
+    private static WriteError ErrorOf(NetworkObject stored, KubernetesException e) => new(stored.Metadata.Name, e.Message);
 
     /// <summary>The remaining backoff of a rejected write; null if it may be retried now.</summary>
     private TimeSpan? RemainingBackoff(RejectedWrite before, NetworkObject stored, NetworkResult result) =>
