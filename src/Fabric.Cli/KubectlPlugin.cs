@@ -38,7 +38,7 @@ internal static class KubectlPlugin
         var isWebUi = args is [UiCommand.Name, ..];
         if (isWebUi && serveUi is null)
             throw UiCommand.ExecUiProgram();
-        // Files are on this machine, and --help needs no cluster.
+        // The files that --journal names are on this machine, and --help needs no cluster.
         if (isWebUi && NeedsNoCluster(args))
             return await FabricCommand.InvokeAsync(args, serveUi);
         var (pods, call) = (new AgentPods(kubectl), new PluginCommand(kubectl, node, args, local => FabricCommand.InvokeAsync(local, serveUi)));

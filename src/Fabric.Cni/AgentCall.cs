@@ -31,7 +31,7 @@ internal static unsafe class AgentCall
 
         if (ResolveSocketPath(call, out var socketPath) is { } fault)
             return fault;
-        // A running agent says what is wrong with invalid input, and where. Do not wait for one to start.
+        // Input that is not a JSON object still goes to a running agent, which reports the error in detail. But it is not worth waiting for one to start.
         var isObject = TopLevelJson.IsObject(call.Stdin);
         var waitMs = isObject ? PluginInvocation.GetEnvMilliseconds("FABRIC_CNI_WAIT_MS"u8, DefaultWaitMs) : 0;
         using var agent = AgentConnection.Open(socketPath, new Deadline(waitMs), out var errno);

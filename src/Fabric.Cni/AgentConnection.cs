@@ -28,8 +28,8 @@ internal sealed unsafe class AgentConnection : IDisposable
     public ReadOnlySpan<byte> Payload => _payload;
 
     /// <summary>
-    /// Connects, and retries until the deadline while the agent is starting (missing socket, connection refused, full backlog). The delay grows from 1
-    /// ms to 100 ms, because a restarting agent is back within tens of milliseconds.
+    /// Connects, and retries any failed connect until the deadline, because the agent may be starting (missing socket, connection refused, full backlog).
+    /// The delay grows from 1 ms to 100 ms, because a restarting agent is back within tens of milliseconds.
     /// </summary>
     /// <param name="errno">The last attempt's error, if the result is null.</param>
     public static AgentConnection? Open(string path, Deadline deadline, out int errno)

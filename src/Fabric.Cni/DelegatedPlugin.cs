@@ -134,7 +134,7 @@ internal static unsafe class DelegatedPlugin
     {
         int descriptor;
         fixed (byte* name = "stdin"u8)
-            descriptor = Libc.MemoryFile(name, 1);
+            descriptor = Libc.MemoryFile(name, 1); // MFD_CLOEXEC
         if (descriptor >= 0 && (Descriptors.WriteAll(descriptor, bytes) != 0 || Libc.Seek(descriptor, 0, 0) < 0))
         {
             _ = Libc.Close(descriptor);
@@ -186,7 +186,7 @@ internal static unsafe class DelegatedPlugin
     }
 
     /// <summary>
-    /// Waits for the child, which has closed its output. Kills it if it does not end in time, or if <paramref name="outcome"/> is a failure already.
+    /// Waits for the child to end. Kills it if it does not end in time, or if reading its output has failed already (<paramref name="outcome"/>).
     /// </summary>
     private static CniExecOutcome Reap(int pid, CniExecOutcome outcome, Deadline deadline, out int code)
     {

@@ -55,7 +55,7 @@ internal sealed unsafe class PluginInvocation
         return 1;
     }
 
-    /// <summary>Fails because the agent can't serve the call now: with code 50 for STATUS, otherwise with 11.</summary>
+    /// <summary>Fails because the agent can't serve the call now: with CNI error 50 (not available) for STATUS, otherwise with 11 (try again later).</summary>
     public int FailTransient(string message, string details = "") =>
         Fail(Command == "STATUS" ? CniErrorCode.NotAvailable : CniErrorCode.TryAgainLater, message, details);
 }

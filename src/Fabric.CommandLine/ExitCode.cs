@@ -5,7 +5,7 @@ public static class ExitCode
 {
     public const int Ok = 0;
 
-    /// <summary>The command completed and found a problem.</summary>
+    /// <summary>The command found a problem, or failed for a reason that has no code of its own.</summary>
     public const int Failure = 1;
 
     public const int Usage = 2;

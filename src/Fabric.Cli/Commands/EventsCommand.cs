@@ -126,6 +126,7 @@ internal sealed class EventsCommand(CommonOptions common)
         return restored.Periods.ToAsyncEnumerable().SelectMany(period => JournalFile.ReadAsync(period.Journal, query, cancellationToken));
     }
 
+    /// <summary>Prints a node's events from the history server's archive of journals.</summary>
     /// <returns>False if the caller should query the node's agent instead.</returns>
     private async Task<bool> TryReadArchiveAsync(
         AgentClient agent, NodeName node, EventQuery query, ParseResult parsed, StreamWriter output, DateTimeOffset now, CancellationToken cancellationToken)

@@ -57,6 +57,7 @@ internal static class FabricCommand
     }
 
     /// <summary>Whether the command runs on this machine and reaches the cluster through kubectl, also as <c>kubectl fabric</c>.</summary>
+    /// <remarks>The first argument that is neither an option nor a value of --output is taken as the command's name.</remarks>
     public static bool UsesKubectl(IEnumerable<string> args) =>
         args.FirstOrDefault(a => !a.StartsWith('-') && a is not ("json" or "table")) is { } name
         && (name is CheckCommand.Name or SupportBundleCommand.Name || InstalledFeatures.Of<IKubectlCommand>().Any(feature => feature.RunsLocally(name)));

@@ -23,8 +23,8 @@ internal sealed class JournalQueryRunner(CommonOptions common, HistoryOptions? h
     }
 
     /// <param name="evaluate">Computes the result for the selected time, which defaults to the newest event.</param>
-    /// <param name="subjects">Determines which node to query; null for the local node.</param>
-    /// <param name="write">Prints the result as text. Its time and the journal's range are printed afterwards.</param>
+    /// <param name="subjects">The pods, addresses or requests whose node is queried; empty for the local node.</param>
+    /// <param name="write">Prints the result as text. The selected time and the journal's time range are printed below it.</param>
     public async Task RunAsync<T>(ParseResult parsed, Func<NodeHistory, Moment, Task<T>> evaluate, Func<JsonTypeInfo<T>> json,
         Action<T, TextWriter, DateTimeOffset> write, CancellationToken cancellationToken, params QuerySubject[] subjects)
         where T : IPointInTimeResult

@@ -7,7 +7,7 @@ namespace Fabric.Cli;
 
 /// <summary>The result of <c>fabric explain flow</c>.</summary>
 /// <param name="Query">The query as the user typed it.</param>
-/// <param name="OmittedCount">The number of additional causes whose flows match, but are omitted.</param>
+/// <param name="OmittedCount">Flows are grouped by their cause. This counts the further groups that match, but are omitted.</param>
 /// <param name="Drift">The event that reported the flow as differing from the programmed flows.</param>
 internal sealed record ExplainFlowResult(
     [property: JsonPropertyName("asked")] string Query, ImmutableArray<FlowFinding> Flows, [property: JsonPropertyName("others")] int OmittedCount,

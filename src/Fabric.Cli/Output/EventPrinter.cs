@@ -10,7 +10,7 @@ internal sealed class EventPrinter(TextWriter output, bool verbose, bool hasNode
 {
     private const int NodeColumns = 12;
 
-    // Bounds the memory for requests. A request's events come close together, so older requests can be forgotten.
+    // Limits how many requests (correlation ids) are tracked. A request's events come close together, so all are forgotten at the limit.
     private const int MaxCorrelations = 4096;
 
     private readonly Dictionary<CorrelationId, DateTimeOffset> _lastEventTimes = [];

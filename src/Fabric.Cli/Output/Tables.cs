@@ -22,7 +22,8 @@ internal static class Tables
             var since = Humanize.Time(m.Since, result.At);
             var (underlay, pods) = (Humanize.List(m.UnderlayAddresses), Humanize.List(m.PodCidrs));
             string[] agent = hasAgents ? [DescribeAgent(m.Agent, result.At, verbose)] : [];
-            // Agents notice a failure before the lease expires.
+            // A member is "up" until its lease expires, but the other agents' heartbeats fail sooner. An agent that is "waiting" stays out of the
+            // Akka cluster on purpose, until a partition has healed.
             var (state, reason) = m is { State: "up", Agent: { Status: not "waiting", UnreachableFrom.IsEmpty: false } }
                 ? ("suspect", "its agent is unreachable, but its lease has not expired") : (m.State, m.Reason);
             if (verbose)
@@ -37,6 +38,7 @@ internal static class Tables
     }
 
     /// <summary>Describes an agent's Akka membership, which often shows a failure before the lease expires.</summary>
+    /// <remarks>A member slot is the number of the agent's Akka membership lease. Agents in control slots vote in a split brain, and may lead.</remarks>
     private static string DescribeAgent(AgentEntry? agent, DateTimeOffset at, bool verbose) => agent is null ? "-"
         : (agent.UnreachableFrom.IsEmpty
             ? agent.Status
@@ -137,6 +139,7 @@ internal static class Tables
     }
 
     /// <summary>One flow per line as ovs-ofctl accepts it, with the cause in a comment.</summary>
+    /// <remarks>Drift is a difference between the bridge and the flows that the agent programmed. A foreign flow is one that it did not program.</remarks>
     public static void WriteFlows(FlowsResult result, TextWriter output)
     {
         var lastHeading = "";

@@ -7,7 +7,7 @@ namespace Fabric.Cli;
 /// <summary>Prints a packet trace as text.</summary>
 internal static class TraceView
 {
-    /// <summary>A node's journal knows only the address blocks of other nodes' pods, not the pods themselves.</summary>
+    /// <summary>A node's journal knows only the pod CIDRs of other nodes, not their pods.</summary>
     private const string RemotePodHint = "  to find a pod of another node, add --all-nodes, or --journal FILE for each node\n";
 
     /// <param name="hasAllNodes">Whether the journals of all nodes were read.</param>

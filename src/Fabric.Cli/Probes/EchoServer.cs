@@ -13,7 +13,8 @@ internal sealed class EchoServer : IDisposable
     public string? TryListen(Listener listener, string token)
     {
         var address = listener.Address?.ToIPAddress() ?? (Socket.OSSupportsIPv6 ? IPAddress.IPv6Any : IPAddress.Any);
-        // .NET sets SO_REUSEADDR only if it is told that the protocol is TCP. Without it, the agent couldn't open the port for a minute afterwards.
+        // .NET sets SO_REUSEADDR only if it is told that the protocol is TCP. fabric check also listens on the agent's ports, and without that option
+        // TIME_WAIT would keep the agent from opening them for a minute afterwards.
         var (type, protocol) = listener.IsUdp ? (SocketType.Dgram, ProtocolType.Udp) : (SocketType.Stream, ProtocolType.Tcp);
         var socket = new Socket(address.AddressFamily, type, protocol);
         _sockets.Add(socket);
@@ -47,7 +48,7 @@ internal sealed class EchoServer : IDisposable
             }
             catch (SocketException e) when (e.SocketErrorCode != SocketError.OperationAborted)
             {
-                // The client reports that it got no reply.
+                // Only this probe has failed, and its client reports the missing reply. Keep serving.
             }
             catch (Exception e) when (e is SocketException or ObjectDisposedException)
             {

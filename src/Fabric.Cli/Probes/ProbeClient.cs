@@ -28,6 +28,7 @@ internal sealed class ProbeClient(string token, TimeSpan timeout)
     {
         var began = Stopwatch.GetTimestamp();
         string? error;
+        // Retry while the outcome is unexpected: a TcpDenied probe succeeds, or any other probe fails.
         while ((error = await AttemptAsync(probe, cancellationToken)) is null == (probe.Kind == ProbeKind.TcpDenied)
             && Stopwatch.GetElapsedTime(began) < timeout)
             await Task.Delay(s_retryDelay, cancellationToken);

@@ -43,7 +43,7 @@ internal sealed record Probe(
 {
     /// <summary>
     /// A probe that only completes a TCP handshake. It has no separate <see cref="ProbeKind"/>, because an earlier release's <c>fabric probe</c> would
-    /// exit on an unknown kind.
+    /// exit on an unknown kind. The address is only a placeholder: the probe connects to <paramref name="host"/>.
     /// </summary>
     public static Probe Connect(string host, int port) => new(ProbeKind.Tcp, IpAddress.Parse("127.0.0.1"), port, Name: host, IsConnectOnly: true);
 }

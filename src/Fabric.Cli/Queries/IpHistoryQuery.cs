@@ -15,9 +15,10 @@ internal static class IpHistoryQuery
         Merge(address, await Task.WhenAll(journals.Select(journal => ReadAsync(address, journal, null, cancellationToken))));
 
     /// <summary>
-    /// Reads the journals of the nodes that had the address according to the archive, those that it was routed to, and the one whose pod CIDR contains it now.
+    /// Reads the journals of the nodes that had the address according to the archive, and of the node whose pod CIDR contains it now. If no pod CIDR does,
+    /// also reads those of the nodes to which this node has ever routed the address.
     /// </summary>
-    /// <returns>Null if only the pod CIDR's current node can have records of the address.</returns>
+    /// <returns>Null if neither the archive nor the routes name a node, or no journal can be read. The caller then queries a single node.</returns>
     public static async Task<IpHistoryResult?> SearchClusterAsync(
         IpAddress address, string? localJournal, AgentClient agent, ClusterHistory history, CancellationToken cancellationToken)
     {

@@ -16,7 +16,7 @@ internal static class ReplaySwitch
         var state = past.State;
         if (state.Bridge.Configured is not { } bridge)
             throw new HistoryException($"the node had no bridge at #{state.Ordering}");
-        // Include the recorded flows of other programs: they were on the bridge too.
+        // This includes the flows that other programs had added, as far as the journal recorded them: they were on the bridge too.
         var node = await PastNode.FromStateAsync(await FeatureStates.LoadAllAsync(history, past, cancellationToken), new FlowTexts(history), cancellationToken);
         var flows = node.Tables.All.ToImmutableArray();
         var ports = PortsOf(state, bridge);

@@ -33,7 +33,7 @@ internal sealed partial class ClusterCollector(Kubectl kubectl, SupportBundle bu
     private readonly ParallelOptions _parallel = new() { MaxDegreeOfParallelism = 8, CancellationToken = cancellationToken };
 
     /// <param name="nodeNames">The nodes to collect from; empty for all.</param>
-    /// <returns>Whether the files of every node were collected.</returns>
+    /// <returns>Whether the files of every node with an agent pod were collected. Other nodes are skipped.</returns>
     public async Task<bool> CollectAsync(string[] nodeNames)
     {
         var api = new KubectlReader(kubectl);

@@ -9,6 +9,7 @@ namespace Fabric.Cluster;
 public sealed record BlockRelease(DateTimeOffset Since, string Uid);
 
 /// <summary>Decides which blocks and single addresses of some subnets are free, for all entities that assign them to nodes.</summary>
+/// <remarks>A block is a part of a subnet from which one node assigns pod addresses.</remarks>
 /// <param name="owners">The assigned blocks.</param>
 /// <param name="quarantined">Released blocks, and released addresses as /32 or /128 blocks.</param>
 /// <param name="claimed">The addresses that are assigned individually, not as part of a block.</param>

@@ -22,7 +22,7 @@ public static class SubnetRules
         return subnet.Excluded.Where(e => !cidr.Contains(e)).Select(e => $"excluded addresses must be in {cidr}, not {e}").FirstOrDefault();
     }
 
-    /// <summary>Special-purpose ranges: "this network", loopback, link-local and multicast.</summary>
+    /// <summary>Special-purpose ranges: "this network", loopback, link-local, multicast and reserved.</summary>
     private static ImmutableArray<Cidr> SpecialRanges { get; } =
     [
         Cidr.Parse("0.0.0.0/8"), Cidr.Parse("127.0.0.0/8"), Cidr.Parse("169.254.0.0/16"), Cidr.Parse("224.0.0.0/3"),

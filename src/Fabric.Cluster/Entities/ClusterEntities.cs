@@ -16,6 +16,7 @@ public sealed class ClusterEntities : IAsyncDisposable
     /// <summary>The name of the supervisor of the actors that execute operators' commands and this node's own requests, on any agent.</summary>
     public const string Operations = "operations";
 
+    /// <summary>A command fails after this many appends whose outcome is unknown, such as timeouts.</summary>
     private const int MaxUnknownOutcomes = 10;
 
     private readonly EntityHost _host;
@@ -49,7 +50,7 @@ public sealed class ClusterEntities : IAsyncDisposable
             MaxUnknownOutcomes = MaxUnknownOutcomes,
         };
         _host = agentHost.StartSecondary(supervisor, settings.Catalog, options);
-        // The leader need not read before each command, because it watches the streams.
+        // Other agents read a stream's new events before each command. The leader need not, because it watches the streams.
         _refreshFirst = supervisor != Singletons;
         Membership = new(_host, Fabric.Cluster.Membership.Id(cluster), _refreshFirst, new Membership().Initial);
         PodCidr = new(_host, Fabric.Cluster.PodCidr.Id(cluster), _refreshFirst, new PodCidr().Initial);
@@ -101,6 +102,7 @@ public sealed class ClusterEntities : IAsyncDisposable
     /// <summary>Stops the actors, and returns when the last one has stopped.</summary>
     public async ValueTask DisposeAsync() => await _host.StopAsync();
 
+    /// <param name="eventLevel">Returns the format version in which the entity's events may be written, which rises when an upgrade is finalized.</param>
     private void Register<TState>(IEntity<TState> entity, Func<TState, int> eventLevel, Func<PersistenceId, ClusterEntity<TState>> find)
         where TState : class => _host.Register(entity, _store, new SharedStream<TState>
         {

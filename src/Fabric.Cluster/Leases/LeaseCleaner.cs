@@ -11,7 +11,7 @@ internal sealed class LeaseCleaner(LeaderTerm term, IClusterStore store, NodeLea
     private static readonly TimeSpan s_minDuration = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// Deletes the leases of removed nodes once they have expired. Otherwise the store would keep one for every node that ever existed.
+    /// Deletes the leases of removed nodes once they have expired or record a shutdown. Otherwise the store would keep one for every node that ever existed.
     /// </summary>
     public async Task DeleteLeasesAsync(CancellationToken cancellationToken)
     {
@@ -28,8 +28,8 @@ internal sealed class LeaseCleaner(LeaderTerm term, IClusterStore store, NodeLea
     }
 
     /// <summary>
-    /// Shortens the long leases of nodes that have become unreachable in the Akka cluster. A node that still runs has noticed by then, and has switched to
-    /// a short lease.
+    /// A node that is reachable in the Akka cluster uses a lease of minutes. This shortens that lease once the node has been unreachable for a while, so
+    /// that it expires. A node that still runs has noticed the partition by then, and has switched to a short lease itself.
     /// </summary>
     /// <returns>The time until the next lease must be shortened.</returns>
     public async Task<TimeSpan?> ShortenLeasesAsync(CancellationToken cancellationToken)
@@ -46,7 +46,7 @@ internal sealed class LeaseCleaner(LeaderTerm term, IClusterStore store, NodeLea
                 continue;
             if (unreachableFor < timeout)
                 next = MinDelay(next, timeout - unreachableFor);
-            // A conflict means that the lease has changed, so it is evaluated again.
+            // A conflict needs no retry here: the lease has changed, and the next reconciliation evaluates its new content.
             else if (await store.PutLeaseAsync(lease.Name, (record with { IsUnreachable = true }).Encode(), s_minDuration, lease.Version, cancellationToken)
                 is LeaseOutcome.Unknown)
                 next = MinDelay(next, RetryAfter);

@@ -8,7 +8,7 @@ namespace Fabric.Cluster;
 /// Only the observer's monotonic clock is used, because the holders' clocks may be wrong. A lease in the first listing gets a full duration, because its
 /// holder may have just renewed it.
 /// </para>
-/// <para>An observer that missed changes must not expire leases. So after each full listing, unchanged leases start again as unproven. Thread-safe.</para>
+/// <para>An observer that missed changes must not expire leases. So after each full listing, the timers of unchanged leases start again. Thread-safe.</para>
 /// </remarks>
 internal sealed class LeaseObserver(TimeProvider time)
 {

@@ -5,6 +5,7 @@ using Fabric.Messages;
 namespace Fabric.Cluster;
 
 /// <summary>A node in the <c>membership</c> stream.</summary>
+/// <param name="Uid">Random, and kept in the node's state directory. A reinstalled machine has the same name, but another uid.</param>
 /// <param name="Incarnation">Grows with each start of its agent.</param>
 /// <param name="EventLevel">The highest event format level that its release can read (<see cref="EventCatalog.Level"/>).</param>
 /// <param name="IsDrained">Whether it refuses new pods. This survives restarts.</param>
@@ -55,7 +56,7 @@ public enum MemberState
 }
 
 /// <summary>A uid that is no longer a member: it was removed, or another host has its name.</summary>
-/// <param name="Incarnation">Its last known incarnation. The uid can join again only with a higher one.</param>
+/// <param name="Incarnation">Its last known incarnation. A removed uid can join again only with a higher one.</param>
 /// <param name="State"><see cref="MemberState.Removed"/>, or <see cref="MemberState.Down"/> if it was replaced.</param>
 /// <param name="FreesCidrs">Whether its addresses are confirmed to be unused, so that its CIDRs can be released.</param>
 /// <param name="ObjectUid">The uid of its Node object in Kubernetes; null without Kubernetes.</param>

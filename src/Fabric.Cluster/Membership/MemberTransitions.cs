@@ -76,7 +76,7 @@ internal static class MemberTransitions
         // The node is not a member yet. It can't join with a lease that has expired or records a shutdown.
         if (observation.Liveness == LeaseLiveness.Expired || lease.State != NodeLeaseState.Up)
             return;
-        // The node has not learned of its removal yet.
+        // A removed node keeps renewing its lease until it learns of the removal. It may rejoin only with a higher incarnation (its count of starts).
         if (state.Former.GetValueOrDefault(lease.Uid) is { State: MemberState.Removed } former && lease.Incarnation <= former.Incarnation)
             return;
         if (other is not null)

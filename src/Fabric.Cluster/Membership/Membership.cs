@@ -11,7 +11,8 @@ namespace Fabric.Cluster;
 /// <remarks>
 /// Only the leader observes node leases, and expires them by its own clock. Operators' commands come from any node. An expired lease only makes a member
 /// Unreachable. Down requires a graceful shutdown, or another node with its name. Removed requires an explicit request or the removal timeout. A removed
-/// uid can rejoin only with a higher incarnation, which its agent takes after learning of the removal. Each agent start also increments it.
+/// uid can rejoin only with a higher incarnation, which its agent takes after learning of the removal. Each agent start also increments it. A uid is
+/// the random id in a node's state directory, so a reinstalled machine has another one.
 /// </remarks>
 public sealed class Membership : IReplicatedEntity<Membership.State>
 {

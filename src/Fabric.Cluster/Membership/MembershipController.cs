@@ -10,7 +10,7 @@ internal sealed class MembershipController(LeaderTerm term, SingletonLeaseRecord
     // The retry delay after a failed Kubernetes request. The other reconciliation steps do not wait for it.
     private TimeSpan? _apiRetryDelay;
 
-    // The format level that all members can read, and the monotonic time at which this leader first saw it.
+    // The event format version that all members can read, and the monotonic time at which this leader first saw it.
     private (CommonFormatLevel Level, long Since)? _commonLevel;
 
     /// <summary>The time until a removal may be due without any further change.</summary>
@@ -38,6 +38,7 @@ internal sealed class MembershipController(LeaderTerm term, SingletonLeaseRecord
         if (_commonLevel?.Level != common)
             _commonLevel = (common, term.Time.GetTimestamp());
         var (wallElapsed, termElapsed) = (term.Time.GetUtcNow() - common.Since, term.Time.GetElapsedTime(_commonLevel.Value.Since));
+        // A newly installed cluster has no earlier release to roll back to.
         var skipsWait = members.IsNew && term.NeedsNewestFormat;
         if (!skipsWait && after - (wallElapsed > termElapsed ? wallElapsed : termElapsed) is var left && left > TimeSpan.Zero)
             return left;

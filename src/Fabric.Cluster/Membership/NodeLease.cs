@@ -23,7 +23,8 @@ public sealed class NodeLease(
     private HeldLease? _lease;
     private bool _isRenewalDue;
 
-    // The incarnation of a write with unknown outcome. It must not be reused: other nodes may have seen it, even if the lease is gone now.
+    // Each acquisition of the lease has a higher number, its incarnation. This is the incarnation of a write with unknown outcome. It must not be
+    // reused: other nodes may have seen it, even if the lease is gone now.
     private long _unconfirmedIncarnation;
 
     /// <summary>Decides when the lease may have a long duration, which reduces the load on the store. If null, it is always short.</summary>
@@ -185,7 +186,7 @@ public sealed class NodeLease(
 
     /// <summary>
     /// Waits for the next renewal of a long lease, and returns early if this agent becomes unreachable. That may happen to all agents at once, so each adds
-    /// a jitter, well below the time after which its lease is shortened.
+    /// a jitter before it switches to a short lease. The jitter is well below the time after which the leader shortens the lease.
     /// </summary>
     private async Task WaitWhileReachableAsync(TimeSpan timeout, CancellationToken cancellationToken)
     {
@@ -237,6 +238,7 @@ public sealed class NodeLease(
     }
 
     /// <summary>Another node's lease, not yet expired, with this node's name or uid; null if there is none.</summary>
+    /// <exception cref="NodeLeaseException">That lease was seen being renewed, so its node is running.</exception>
     private ObservedLease? FindConflict(LeaseObserver observer)
     {
         ObservedLease? conflict = null;

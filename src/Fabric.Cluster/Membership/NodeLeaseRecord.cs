@@ -63,7 +63,7 @@ public enum NodeLeaseState
     [JsonStringEnumMemberName("stopped")]
     Stopped,
 
-    /// <summary>The node has left permanently: it was drained, has no attachments, and has released its blocks.</summary>
+    /// <summary>The node has left permanently: it was drained, has no attachments, and has released its pod CIDRs.</summary>
     [JsonStringEnumMemberName("left")]
     Left,
 }

@@ -16,7 +16,7 @@ internal sealed class MeshController(LeaderTerm term, VtepMesh.Command.Open open
     /// <summary>Creates the mesh if needed, and updates its members. Returns the retry delay, or null on success.</summary>
     /// <param name="cidrsOf">Returns a node uid's CIDRs in this network; empty if the node is not in it.</param>
     /// <param name="sequenceNr">The sequence number of the allocation state that the CIDRs were read from.</param>
-    /// <param name="keepsCidrs">Whether a member can't have released its CIDRs. It then keeps them in the mesh if a rebuilt store has lost them.</param>
+    /// <param name="keepsCidrs">Whether a member keeps its CIDRs in the mesh if a rebuilt store has lost their assignment. Its pods may still use them.</param>
     /// <param name="addressesOf">Returns a node's additional addresses; null if the network needs none.</param>
     public async Task<TimeSpan?> SyncAsync(Func<string, ImmutableArray<Cidr>> cidrsOf, long sequenceNr, Func<Member, bool> keepsCidrs,
         CancellationToken cancellationToken, Func<Member, ImmutableArray<IpAddress>>? addressesOf = null)

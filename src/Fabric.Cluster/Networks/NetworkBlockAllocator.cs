@@ -5,7 +5,7 @@ using static Fabric.Cluster.VirtualNetworks;
 
 namespace Fabric.Cluster;
 
-/// <summary>Assigns a virtual network's blocks and single addresses.</summary>
+/// <summary>Assigns a virtual network's blocks (the parts of its subnet from which one node gives pods addresses) and single addresses.</summary>
 internal static class NetworkBlockAllocator
 {
     public static Decision Allocate(Network network, Command.AllocateBlocks request)
@@ -15,7 +15,8 @@ internal static class NetworkBlockAllocator
         var blocks = allocated.AddRange(request.InUse.Where(block => space.IsFreeFor(node.Uid, block)));
         foreach (var isV6 in network.Subnets.Select(subnet => subnet.Cidr.IsV6).Order())
         {
-            // Allocate nothing if the node has a block that it does not use yet: the reply to its earlier request was lost.
+            // Skip a family in which the node has a block, unless it asks for another one and uses all that it has. An unused block means that the reply
+            // to its earlier request was lost.
             if (blocks.Any(block => block.IsV6 == isV6 && !(request.ExtraBlockIsV6 == isV6 && request.InUse.Contains(block))))
                 continue;
             // Allocate all families or none. Otherwise pods would start with only one of their addresses, and never get the other.
@@ -23,8 +24,10 @@ internal static class NetworkBlockAllocator
                 return Decision.Reject(RejectionCode.BlocksExhausted, $"network {network.Name}: {space.DescribeExhausted(isV6)}");
             blocks = blocks.Add(free);
         }
+        // The first block of each family comes first, IPv4 before IPv6. Blocks that were added later follow.
         blocks = [.. blocks.DistinctBy(block => block.IsV6).Order().Union(blocks)];
         var reply = new Reply.NodeBlocksAllocated(network.Vni, network.Subnets, blocks, network.IsRouted);
+        // If the node's release of these blocks may still be in flight, write an event even without a change, so that the release conflicts with it.
         return request.MayBeReleasing || !blocks.SequenceEqual(allocated)
             ? Decision.AcceptAndReply(reply, new VirtualNetworkEvent.BlocksAllocated(network.Name, node.Node, node.Uid, blocks))
             : Decision.AcceptAndReply(reply);

@@ -134,6 +134,7 @@ public sealed class VirtualNetworkController(LeaderTerm term, INetworkObjects? s
         var open = new VtepMesh.Command.Open(network.Value, vni, defaultMesh.Overlay, defaultMesh.OverlayPort);
         return new MeshController(term, open, VtepMesh.Id(network, vni)).SyncAsync(cidrsOf, _networks.SequenceNr, KeepsBlock, cancellationToken);
 
+        // A node without a running agent can't ask again for blocks that a rebuilt store has lost, so it keeps its place in the mesh.
         bool KeepsBlock(Member member) =>
             member.State is MemberState.Unreachable or MemberState.Down && !_networks.State.Deleted.Any(removed => removed.Vni == vni);
     }

@@ -32,7 +32,7 @@ internal static class KubernetesPodCidrs
                 refused.Add((node.Node, outside));
                 continue;
             }
-            // A reinstalled machine has another uid, but Kubernetes gives its Node object the blocks of the earlier uid.
+            // A reinstalled machine has another uid, but its Node object still has the pod CIDRs that are recorded for the earlier uid.
             var predecessors = byNode[node.Node].Concat(added.Where(entry => entry.Node == node.Node))
                 .Where(entry => entry.Uid != node.Uid && entry.Cidrs.Any(cidr => owners.GetValueOrDefault(cidr) == entry))
                 .OrderBy(entry => entry.Cidrs.Min()).ToList();

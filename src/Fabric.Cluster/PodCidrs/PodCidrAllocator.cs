@@ -6,7 +6,7 @@ using static Fabric.Cluster.PodCidr;
 
 namespace Fabric.Cluster;
 
-/// <summary>Allocates pod CIDRs to nodes in name order. A node gets its previous block, or else the lowest free one of each family.</summary>
+/// <summary>Allocates pod CIDRs (blocks) to nodes in name order. A node gets its previous block, or else the lowest free one of each family.</summary>
 internal static class PodCidrAllocator
 {
     public static Decision Assign(State state, Command.Assign command)

@@ -26,7 +26,10 @@ public sealed record StateMerge<TState>(TState Base, TState Replica, TState Stor
     public TValue MergeValue<TValue>(Func<TState, TValue> selector) =>
         selector(Replica) is null || selector(Base) is { } before && !before.Equals(selector(Stored)) ? selector(Stored) : selector(Replica);
 
-    /// <summary>Merges a map. The store's changes of the base's entries win, then the replica's entries, then the store's new entries.</summary>
+    /// <summary>
+    /// Merges a map. If the store has changed or deleted a key of the base, its version wins; for any other key the replica's does. If two entries share
+    /// a resource, the one from the replica is kept.
+    /// </summary>
     /// <param name="resourcesOf">The resources that an entry must not share with another.</param>
     /// <param name="describeConflict">Describes an entry that keeps a resource and one that is dropped; null if that needs no action.</param>
     public ImmutableSortedDictionary<TKey, TValue> MergeEntries<TKey, TValue>(Func<TState, ImmutableSortedDictionary<TKey, TValue>> selector,

@@ -34,7 +34,7 @@ internal sealed class StoreIdentityReader(IClusterStore store, ReplicaSettings s
     {
         var kubernetes = await settings.ReadKubernetesClusterAsync(cancellationToken);
         var lease = (await store.ReadLeasesAsync(LeaseName, cancellationToken)).FirstOrDefault();
-        // The id alone can't tell an emptied store from a new cluster whose RBAC roles are not applied yet.
+        // Without the uid of kube-system, an emptied store looks like a new cluster whose RBAC roles are not applied yet. So wait for that uid.
         if (kubernetes is null && saved is { KubernetesCluster: not null } && saved.Location == settings.Location && IdIn(lease) != saved.Id)
         {
             throw new JournalException("identify the Kubernetes cluster",

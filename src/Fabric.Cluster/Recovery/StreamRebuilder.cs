@@ -32,6 +32,7 @@ internal sealed class StreamRebuilder<TState>(IReplicatedEntity<TState> entity, 
 
         var json = JsonSerializer.SerializeToUtf8Bytes(state, entity.StateJson);
         var isUnchanged = cause != RebuildCause.Incomplete && json.SequenceEqual(JsonSerializer.SerializeToUtf8Bytes(stored.State, entity.StateJson));
+        // Another node's rebuild already has all that this node knows, so nothing is written.
         if (isUnchanged && stored.Rebuilt is not null && head.SnapshotSequenceNr > highest)
             return head.SnapshotSequenceNr;
 

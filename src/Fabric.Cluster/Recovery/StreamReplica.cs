@@ -21,7 +21,7 @@ public sealed class StreamReplica<TState> : IStreamReplica
     private readonly CheckpointWriter<TState> _checkpoint;
     private readonly ChangeSignal _auditRequested = new();
     private StreamPosition _newest;
-    // The position that this node's last rebuild covered, and the snapshot that it resulted in.
+    // This node's newest event at its last rebuild, and the number of the resulting snapshot. While both are unchanged, nothing more is lost.
     private (StreamPosition Position, long SnapshotNr)? _merged;
     private bool _isFollowing;
     private bool _needsFullCheck;
@@ -46,6 +46,7 @@ public sealed class StreamReplica<TState> : IStreamReplica
     public RebuildCause? DataLoss { get; private set; }
 
     /// <summary>Whether the node's journal has a later event than the checkpoint, as after a crash or an upgrade.</summary>
+    /// <remarks>Only the position that was taken from the journal lacks a timestamp (HLC).</remarks>
     public bool IsBehindJournal => _newest.Hlc == StreamPosition.UnknownHlc;
 
     /// <summary>Saves checkpoints and runs audits until cancelled.</summary>

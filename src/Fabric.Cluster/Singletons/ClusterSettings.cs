@@ -3,7 +3,7 @@ using Fabric.Messages;
 
 namespace Fabric.Cluster;
 
-/// <summary>The settings that all nodes of a cluster share. The first leader records them.</summary>
+/// <summary>The settings that all nodes of a cluster should share. The first leader records those of the pod CIDRs and the overlay in the store.</summary>
 /// <param name="Cluster">The key of the <c>membership</c> and <c>podcidr</c> streams.</param>
 /// <param name="LeaseDuration">Applies to node leases and to the leader election lease.</param>
 /// <param name="RemovalAfter">A member that is Unreachable or Down for this long loses its tunnels, but keeps its CIDR. Null disables this.</param>

@@ -73,7 +73,7 @@ internal sealed class LeaderReconciler
                 if (_term.Entities.Shared.Any(e => e.StallReason is not null))
                     return;
             }
-            // While a controller is reported for repeating its writes, schedule another round, which can clear that report.
+            // A controller that writes the same events again and again is reported as a fault. Schedule another round then, which can clear the fault.
             await _watcher.WaitAsync(seen, _repeatLimiter.LoopingStreams is [] ? wait : MinDelay(wait, RepeatLimiter.Delay), cancellationToken);
             // Throttle such a controller. Every node copies the cluster's events, so they would push older history out of all journals.
             foreach (var stream in _repeatLimiter.LoopingStreams)
@@ -108,6 +108,7 @@ internal sealed class LeaderReconciler
         var retry = await RefreshAsync(cancellationToken)
             ?? await _members.ReconcileAsync(cancellationToken)
             ?? await _podCidrs.ReconcileAsync(cancellationToken);
+        // A lasting failure, such as exhausted pod CIDRs, must not block the later steps. After a transient one, they wait for the quick retry.
         if (retry is null || retry == SlowRetryAfter)
         {
             foreach (var mesh in _meshes)

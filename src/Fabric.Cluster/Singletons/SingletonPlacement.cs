@@ -18,7 +18,7 @@ public sealed class SingletonPlacement
     /// <summary>Raised when the candidates or <see cref="IsClient"/> change.</summary>
     public ChangeSignal Changed { get; } = new();
 
-    /// <summary>Whether this agent is a cluster client of a responsive member. It then leaves leader election to the members.</summary>
+    /// <summary>Whether this agent is not an Akka cluster member, but the client of a responsive one. It then leaves leader election to the members.</summary>
     internal bool IsClient => _isClient;
 
     private ImmutableArray<string> Candidates

@@ -9,7 +9,7 @@ namespace Fabric.Cluster;
 /// <para>
 /// Thread-safe. Each call except a watch ends within the store's own deadline (seconds, stated by the implementation). After that, appends and lease writes
 /// end in Unknown, and reads throw a transient <see cref="JournalException"/>. A commit larger than <see cref="ClusterStoreLimits.MaxCommitBytes"/> is a
-/// programming error (<see cref="ArgumentException"/>). An append's interned texts are not stored.
+/// programming error (<see cref="ArgumentException"/>). An append's interned texts (strings that events refer to by id) are not stored.
 /// </para>
 /// <para>Lease writes are not appends, so renewals leave no history. The contract is ClusterStoreContract in the tests.</para>
 /// </remarks>

@@ -5,7 +5,7 @@ namespace Fabric.Cluster;
 
 /// <summary>Identifies an event. Its sequence number alone does not, because a store that was rolled back assigns numbers again.</summary>
 /// <param name="Hlc">The event's hybrid logical clock timestamp, or a later one.</param>
-/// <param name="Commit">Null if the event is known only from a snapshot or a copy.</param>
+/// <param name="Commit">The id of the event's commit; null if the event is known only from a snapshot, or from its copy in a node's journal.</param>
 public sealed record StreamPosition(long SequenceNr, Hlc Hlc, string? Commit = null)
 {
     /// <summary>Later than any event, so that only the sequence number is compared.</summary>

@@ -77,7 +77,7 @@ public sealed class HistoryOptions
 
         var remoteNodes = nodes.OfType<NodeName>().ToArray();
         var local = agentJournal ?? DefaultJournal;
-        // For a past moment, the archive may have more than this node's own journal.
+        // For a past moment, the history server's archive may have events that this node's own journal no longer has.
         return remoteNodes.Length == 0 && (agentJournal is null || range.Until is null) ? [local]
             : await FetchedJournals.FetchAsync(agent, remoteNodes, range, cancellationToken, remoteNodes.Length == 0 || nodes.Contains(null) ? local : null);
     }
@@ -100,7 +100,7 @@ public sealed class HistoryOptions
         return agent.IsRemote;
     }
 
-    /// <summary>Throws unless the command runs on the journal's node. Some commands need its switch or write access.</summary>
+    /// <summary>Throws unless the command runs on the journal's node. Some commands need the original file, not a downloaded copy.</summary>
     /// <exception cref="CommandException">--node or --all-nodes is given.</exception>
     public static void RequireLocalNode(ParseResult parsed)
     {
@@ -132,6 +132,7 @@ public sealed class HistoryOptions
         }
     }
 
+    /// <summary>Parses an option's value as a time or as an event's number; null if the option is not given.</summary>
     /// <exception cref="CommandException">The text is not a valid time.</exception>
     public static EventBound? ParseBound(string? text, string option, DateTimeOffset now) =>
         text is null ? null

@@ -11,10 +11,10 @@ namespace Fabric.CommandLine.Commands;
 /// <param name="Filter">Reduces a node's result to the part that a team (a namespace-scoped user) may see.</param>
 public sealed record NamespaceView<T>(string EmptyMessage, Func<T, TeamScope, T> Filter, Predicate<T> IsEmpty);
 
-/// <summary>Reads the state of the nodes that may have a namespace's pods, from their agents or the archive.</summary>
+/// <summary>Reads the state of the nodes that may have a namespace's pods, from their agents or the history server's archive.</summary>
 internal sealed class NamespaceStateReader<T>(AgentClient agent, string path, JsonTypeInfo<T> json, Func<HistoricalResults, Task<T>> queryJournal)
 {
-    /// <summary>In a larger cluster, only the nodes in the archive's index are queried. The index lags by a few seconds.</summary>
+    /// <summary>With more nodes, only those that the archive's index lists for the namespace are queried. The index lags by a few seconds.</summary>
     private const int MaxNodesQueried = 32;
 
     /// <summary>Whether the state of a node could not be read. That has been reported on standard error.</summary>

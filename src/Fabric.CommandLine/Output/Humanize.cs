@@ -38,7 +38,7 @@ public static class Humanize
 
     public static string List<T>(IEnumerable<T> values) => string.Join(',', values);
 
-    /// <summary>Shortens anything that looks like a container id (32 or more hexadecimal digits) to the length that crictl shows.</summary>
+    /// <summary>Shortens anything that looks like a container id (32 or more hexadecimal digits) to its first 12 digits.</summary>
     public static string ShortIds(string text)
     {
         StringBuilder? result = null;

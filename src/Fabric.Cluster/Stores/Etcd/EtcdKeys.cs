@@ -13,7 +13,7 @@ namespace Fabric.Cluster;
 internal sealed class EtcdKeys(string prefix, string cluster)
 {
     private const string FirstNumber = "0";
-    private const string AfterNumbers = ":";
+    private const string AfterNumbers = ":"; // Follows '9' in ASCII.
     private readonly string _root = $"{prefix}/{cluster}/";
 
     /// <summary>The key of a stream's head: the record with its last sequence number.</summary>
@@ -24,6 +24,7 @@ internal sealed class EtcdKeys(string prefix, string cluster)
 
     public ByteString AllCommitsBegin => Bytes("commit/");
 
+    /// <summary>The first key after all commits: '0' follows '/' in ASCII.</summary>
     public ByteString AllCommitsEnd => Bytes("commit0");
 
     /// <summary>The prefix that the keys of this stream's commits have, and no others.</summary>

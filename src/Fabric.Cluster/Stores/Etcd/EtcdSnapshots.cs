@@ -95,7 +95,7 @@ internal sealed class EtcdSnapshots(EtcdClient client, EtcdKeys keys, EtcdHeads 
         var reference = CreateReference(snapshot);
         await WritePartsAsync(snapshot, reference, cancellationToken);
         var updated = EtcdRecords.Advance(EtcdHead.Empty, stream, last, replacement.Commit) with { Pruned = last, Snapshot = reference };
-        // Watches receive only commits, so an empty one wakes them.
+        // Watches see commit keys but not the head, so an empty commit tells them of the replacement.
         var marker = EtcdRequests.Put(keys.Commit(stream, last), EtcdRecords.EncodeEmpty(replacement.Commit, last));
         var (_, latest) = await heads.UpdateAsync(stream, current, updated, marker, cancellationToken);
         if (latest.Head != updated)

@@ -11,6 +11,7 @@ internal sealed record JournalAppendPlan(int MergedSegments, ImmutableArray<Stor
     private const int CommitOverhead = 100;
 
     /// <summary>Adds a commit to the tail, and spills any overflow to segments.</summary>
+    /// <param name="head">The Journal object's current spec.</param>
     public static JournalAppendPlan For(JournalSpec head, StoredCommit next, JournalSizes sizes)
     {
         var size = JournalRecords.StoredBytes(next);

@@ -15,7 +15,9 @@ internal sealed record JournalObject(ObjectMeta Metadata, JournalSpec Spec) : IA
 
 /// <param name="Last">The last event's sequence number.</param>
 /// <param name="Pruned">Events up to this number count as deleted, even if they are still stored.</param>
-/// <param name="Previous">The snapshot before, kept until the next one is stored; or a newer one that is still being written. It is never read.</param>
+/// <param name="Previous">
+/// The snapshot before the current one, or a newer one that is still being written. Readers ignore it; the reference only keeps its objects from deletion.
+/// </param>
 /// <param name="Segments">In order, without gaps. The tail continues where they end.</param>
 /// <param name="Tail">The newest commits, at most <see cref="JournalSizes.TailBytes"/>.</param>
 /// <param name="SegmentCount">For kubectl's printer columns, which can't count a list.</param>

@@ -81,7 +81,7 @@ internal sealed class KubernetesJournals(IKubernetesApi api, JournalNames names,
             // The journal is unchanged, so a quota or a webhook rejected the write. It would reject an immediate retry too.
             if (latest.Version == cached.Version)
                 throw;
-            // Skip Previous: it may refer to a large snapshot whose parts are not uploaded yet, and the retry refers to it again.
+            // Don't delete the parts of the snapshot in Previous: it may be a large one that is yet to be uploaded, and the retry refers to it again.
             ScheduleCleanup(stream, cached.Version, PartsOnlyIn(stream, updated with { Previous = null }, latest.Head), latest,
                 maySweep: !IsLarge(latest.Head));
             return (false, latest);
