@@ -4,7 +4,7 @@ using System.Text;
 
 namespace Fabric.Bgp.Agent;
 
-/// <summary>Works out which peers get a route with which attributes, once for each combination of advertisements.</summary>
+/// <summary>Works out a route's export: which peers get it, with which attributes. It is computed once for each combination of advertisements.</summary>
 /// <param name="peers">Null if the host's routing daemon manages the sessions.</param>
 internal sealed class BgpExports(IReadOnlyList<BgpPeer>? peers, KubeRouterSettings kubeRouter)
 {
@@ -32,7 +32,7 @@ internal sealed class BgpExports(IReadOnlyList<BgpPeer>? peers, KubeRouterSettin
             return null;
         string[] names = [.. route.Advertisements.Select(a => a.Name)];
         var text = string.Join('\n', [.. names, .. targets.Select(target => $"{target.Session} {target.FormatAttributes()}")]);
-        // FRR reads the tag 0 as none.
+        // The hash becomes the route tag by which FRR's route maps match the export. FRR reads the tag 0 as none.
         return new BgpExport(Math.Max(1, BinaryPrimitives.ReadUInt32BigEndian(SHA256.HashData(Encoding.UTF8.GetBytes(text)))), [.. names], [.. targets]);
     }
 
@@ -40,8 +40,8 @@ internal sealed class BgpExports(IReadOnlyList<BgpPeer>? peers, KubeRouterSettin
     {
         var neighbor = peer.Neighbor;
         BgpAdvertisement[] selecting = [.. route.Advertisements.Where(a => a.PeerSelector?.Matches(peer.Labels) != false)];
-        var isAnnotated = route.IsForKubeRouter && kubeRouter.Neighbors.Any(annotated => annotated.Name == neighbor.Name);
-        if (!neighbor.Families.Contains(route.Prefix.IsV6) || selecting.Length == 0 && !isAnnotated)
+        var isKubeRouterPeer = route.IsForKubeRouter && kubeRouter.Neighbors.Any(annotated => annotated.Name == neighbor.Name);
+        if (!neighbor.Families.Contains(route.Prefix.IsV6) || selecting.Length == 0 && !isKubeRouterPeer)
             return null;
         var communities = selecting.SelectMany(a => a.Communities).Concat(kubeRouter.Communities)
             .Concat(route.IsLastResort ? [BgpFields.GracefulShutdown] : []);

@@ -23,13 +23,13 @@ internal sealed class BgpInputReader(BgpObjectSource objects, ServiceAddressSour
     private static readonly TimeSpan OvsTimeout = TimeSpan.FromSeconds(5);
 
     private bool _hasForwarded;
-    private string? _subnetFault;
+    private string? _hostReadFault;
     private (BridgeEvent.BridgeConfigured? Bridge, ImmutableArray<Cidr> Subnets) _underlay;
     private ImmutableArray<HostAddress> _hostAddresses = [];
     private bool _hasHostChanged;
 
     /// <summary>Why the result of <see cref="Read"/> may be stale, or null.</summary>
-    public string? Fault => objects.Fault ?? _subnetFault;
+    public string? Fault => objects.Fault ?? _hostReadFault;
 
     /// <returns>Null until all inputs are known. Meanwhile the speaker keeps its previous configuration.</returns>
     public BgpInputs? Read()
@@ -88,13 +88,13 @@ internal sealed class BgpInputReader(BgpObjectSource objects, ServiceAddressSour
             // Reuse an unchanged array, so that it triggers no new plan.
             if (HostAddress.ReadAll() is var found && !found.SequenceEqual(_hostAddresses))
                 _hostAddresses = found;
-            (_hasHostChanged, _subnetFault) = (false, null);
+            (_hasHostChanged, _hostReadFault) = (false, null);
         }
         catch (Exception e) when (e is NetlinkException or SystemCallException)
         {
             _hasHostChanged = true;
-            _subnetFault = $"the host's routes can't be read, so BGP stays as it is: {e.Message}";
+            _hostReadFault = $"the host's routes can't be read, so BGP stays as it is: {e.Message}";
         }
-        return _subnetFault is null;
+        return _hostReadFault is null;
     }
 }

@@ -60,7 +60,10 @@ internal sealed class BgpJournal(IEntityHost host, NodeProjection projection, No
         foreach (var e in events)
         {
             yield return e;
-            log.LogInformation("{Event}", e.Summarize());
+            if (e is BgpSessionChanged { Session.Name: var peer })
+                log.LogInformation("BGP peer {Peer} changed: {Change}", peer, e.Summarize());
+            else
+                log.LogInformation("the advertised routes changed: {Change}", e.Summarize());
         }
     }
 }

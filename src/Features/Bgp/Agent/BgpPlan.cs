@@ -13,12 +13,14 @@ namespace Fabric.Bgp.Agent;
 internal sealed record BgpInputs(NodeObject Node, BridgeEvent.BridgeConfigured Bridge, ImmutableArray<Cidr> Subnets, bool HasPodCidrs, BgpObjectSet Objects,
     ServiceAddresses Services, IEgressIpState? EgressIps, ClusterAddresses.State? Pools, string? UnavailableReason, ImmutableArray<HostAddress> HostAddresses)
 {
+    /// <summary>The prefixes of PodIPPools, with the nodes that they are routed to.</summary>
     public RoutedPrefixes Prefixes { get; init; } = RoutedPrefixes.Empty;
 }
 
 /// <summary>The desired state of a node's BGP speaker.</summary>
 /// <param name="Neighbors">All have the same local AS.</param>
 /// <param name="DeniedPrefixes">The node's own networks, for which no route is accepted from peers.</param>
+/// <param name="Exports">The combinations of peers and attributes that the routes refer to.</param>
 /// <param name="WithheldRoutes">Routes that an advertisement selects, and why they are not advertised now.</param>
 /// <param name="Faults">The configuration that this node ignores, with the reasons.</param>
 internal sealed record BgpPlan(IpAddress RouterId, ImmutableArray<BgpNeighbor> Neighbors, ImmutableArray<Cidr> DeniedPrefixes,

@@ -35,10 +35,14 @@ internal sealed class BgpPlanner(BgpInputs inputs, NodeOptions options)
                 withheld[candidates.Key] = reason;
         }
         var (bridge, used) = (inputs.Bridge, routes.Values.Select(route => route.Export).ToHashSet());
-        // Only direct routing needs routes to other nodes' pods in the main table. In tunnel mode they would divert the host's own packets.
-        var pods = bridge.DirectMtuBytes is null || !options.RoutesDirectly ? bridge.ClusterCidrs : bridge.PodCidrs.AddRange(bridge.RoutedCidrs ?? []);
-        return new BgpPlan(RouterId(), [.. (peers ?? []).Select(peer => peer.Neighbor)], [.. pods, .. bridge.ServiceCidrs ?? []], routes.ToImmutable(),
-            [.. exports.All.Where(export => used.Contains(export.Tag))], withheld.ToImmutable(), [.. _faults]) { Unadvertised = [.. Unadvertised()] };
+        // Peers' routes to other nodes' pods are accepted only with direct routing. In tunnel mode they would divert the host's packets from the tunnels.
+        var deniedPodCidrs = bridge.DirectMtuBytes is null || !options.RoutesDirectly
+            ? bridge.ClusterCidrs : bridge.PodCidrs.AddRange(bridge.RoutedCidrs ?? []);
+        return new BgpPlan(RouterId(), [.. (peers ?? []).Select(peer => peer.Neighbor)], [.. deniedPodCidrs, .. bridge.ServiceCidrs ?? []],
+            routes.ToImmutable(), [.. exports.All.Where(export => used.Contains(export.Tag))], withheld.ToImmutable(), [.. _faults])
+        {
+            Unadvertised = [.. Unadvertised()],
+        };
     }
 
     /// <summary>Merges the routes of all objects with the same address. A peer gets the merged route if it would get any of them.</summary>
@@ -63,7 +67,7 @@ internal sealed class BgpPlanner(BgpInputs inputs, NodeOptions options)
     /// <summary>Chooses the IPv6 next hop. FRR would take the first global address that it saw on the interface, which may be a virtual IP.</summary>
     private IpAddress? Ipv6NextHopOf(BgpNeighbor neighbor)
     {
-        if (neighbor.Address is { IsV6: true } || !neighbor.Families.Contains(true))
+        if (neighbor.Address is { IsV6: true } || !neighbor.Families.Any(isV6 => isV6))
             return null;
         var (all, vteps) = (inputs.HostAddresses, inputs.Bridge.Vteps);
         var device = neighbor.Interface?.Value ?? (all.FirstOrDefault(host => host.Address == neighbor.Source)
@@ -72,11 +76,12 @@ internal sealed class BgpPlanner(BgpInputs inputs, NodeOptions options)
             .OrderBy(host => host.IsVirtual).ThenBy(host => !vteps.Contains(host.Address));
         if (onLink.FirstOrDefault() is not { IsVirtual: true })
             return onLink.FirstOrDefault()?.Address;
-        // FRR would use the link-local address if there were no global one, but can't be told to.
+        // The link-local address would do, but FRR uses it only on an interface without a global address, and has no setting for that.
         _faults.Add($"BGPPeer {neighbor.Name}: the router may refuse IPv6 routes, because {device} has only virtual IPv6 addresses: add a non-virtual one");
         return all.FirstOrDefault(host => host is { Address.IsV6: true, IsVirtual: false })?.Address;
     }
 
+    /// <summary>The node's IPv4 underlay address. An IPv6-only node uses a hash of its name, with the first octet between 1 and 127.</summary>
     private IpAddress RouterId() => inputs.Bridge.Vteps.Where(vtep => !vtep.IsV6).Cast<IpAddress?>().FirstOrDefault()
         ?? IpAddress.V4(BinaryPrimitives.ReadUInt32BigEndian(SHA256.HashData(Encoding.UTF8.GetBytes(options.NodeName.Value))) >> 1 | 1 << 24);
 

@@ -16,6 +16,7 @@ internal sealed class BgpReconciler(BgpInputReader inputs, IBgpSpeaker speaker, 
 {
     private const int MaxListed = 5;
 
+    /// <summary>A poll reads the sessions' states. An audit rereads the speaker's configuration, to repair external changes.</summary>
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1), AuditInterval = TimeSpan.FromSeconds(30);
 
     /// <summary>The minimum delay between passes. Changes come in bursts, and each plan reads all Services.</summary>

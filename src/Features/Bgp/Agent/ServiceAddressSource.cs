@@ -36,7 +36,7 @@ internal sealed record RoutableService(ImmutableSortedDictionary<string, string>
 }
 
 /// <param name="IsLocal">Whether its traffic policy is Local.</param>
-/// <param name="KubeRouterOverride">The value of kube-router's annotation; null if it is missing.</param>
+/// <param name="KubeRouterOverride">Whether the Service's kube-router.io/service.advertise annotation turns it on or off; null without one.</param>
 internal sealed record RoutableAddress(IpAddress Address, BgpRouteKind Kind, bool IsLocal, bool? KubeRouterOverride);
 
 /// <param name="IsServing">Whether any node has a serving endpoint, including terminating ones.</param>

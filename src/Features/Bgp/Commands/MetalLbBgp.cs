@@ -37,7 +37,7 @@ internal sealed partial class MetalLbBgp(ILookup<string?, MetalLbObject> objects
             warnings.Add($"peer {name}: copy the Secret {secret} to fabric-system, and add it to the chart's bgp.passwordSecrets");
         if (spec.SourceAddress is { Length: > 0 } || spec.RouterID is { Length: > 0 })
             warnings.Add($"peer {name}: sourceAddress and routerID are not converted, because Fabric takes both from the node");
-        // Until 0.14 a session carries both families unless disableMP is set. Later versions have dualStackAddressFamily instead.
+        // Until MetalLB 0.14 a session carries both families unless disableMP is set. Later versions have dualStackAddressFamily instead.
         var isDualStack = spec.DualStackAddressFamily ?? spec is { DisableMP: false, PeerAddress: { } address } && advertised.Any(f => f != FamilyOf(address));
         // The router sees localASN in place of myASN.
         var localAsn = spec.LocalASN is > 0 ? spec.LocalASN : spec.MyASN is > 0 ? spec.MyASN : throw new FormatException("it has no myASN");

@@ -54,7 +54,7 @@ public sealed record BgpSession(string Name, string Neighbor, uint? PeerAsn, uin
 }
 
 /// <param name="Owner">The object that owns the address, such as <c>Service shop/web</c>.</param>
-/// <param name="Export">The <see cref="BgpExport.Tag"/>.</param>
+/// <param name="Export">The <see cref="BgpExport.Tag"/> of its peers and attributes.</param>
 public sealed record BgpRoute(
     Cidr Prefix, BgpRouteKind Kind, [property: JsonPropertyName("because"), Redact(Sensitive.Description)] string Owner, uint Export)
 {
@@ -68,7 +68,7 @@ public sealed record BgpWithdrawal(Cidr Prefix, [property: JsonPropertyName("bec
 }
 
 /// <summary>Which routers get a route, and with which attributes. Many routes share one.</summary>
-/// <param name="Tag">A hash of the other fields.</param>
+/// <param name="Tag">The id by which routes refer to it: a hash of the other fields.</param>
 /// <param name="Advertisements">The names of the BGPAdvertisements that select the route.</param>
 /// <param name="Targets">Empty if the host's own routing daemon takes the route from a kernel table.</param>
 public sealed record BgpExport(uint Tag, ImmutableArray<string> Advertisements, ImmutableArray<BgpTarget> Targets);

@@ -34,7 +34,7 @@ public sealed record CompatibilityOptions(BridgeResources? BridgeResources, bool
             values.FailWithoutKubernetes(options, "k-vswitch-peers", "VSwitchConfigs need the Kubernetes API");
         if (HasFlannelPeers && options.PodCidrSource != PodCidr.SourceKubernetes)
             values.Fail("flannel-peers", "flannel's nodes route by Node.spec.podCIDRs; set --pod-cidr-source kubernetes");
-        // No default: the port is fixed for the cluster's lifetime, and must not change when this option is removed.
+        // The port must be set explicitly: it is fixed for the cluster's lifetime, and must not change when --flannel-peers is removed.
         if (HasFlannelPeers && (options.Overlay != OverlayKind.Vxlan || values.Raw.IsDefault("overlay-port")))
             values.Fail("flannel-peers", "set --overlay vxlan, and --overlay-port to flannel's port, which is 8472 by default");
     }

@@ -9,7 +9,7 @@ using Microsoft.Extensions.Logging;
 namespace Fabric.Compatibility.Agent;
 
 /// <summary>A node of another network plugin, as described by an API object.</summary>
-/// <param name="Tunnel">The desired tunnel: it has a key, and the plugin's name as PeerUid. Null if the node needs no tunnel or can't have one.</param>
+/// <param name="Tunnel">The desired tunnel, with the plugin's VNI or GRE key, and the plugin's name as PeerUid. Null if the node gets no tunnel.</param>
 /// <param name="Fault">A warning for the log.</param>
 internal sealed record ForeignPeer(TunnelEvent.TunnelOpened? Tunnel, string? Fault = null);
 
@@ -59,7 +59,7 @@ internal sealed class ForeignTunnels(string plugin, string closeReason, NodeProj
     {
         var faults = peers.Select(p => p.Fault).OfType<string>().ToHashSet();
         foreach (var fault in faults.Except(_faults))
-            log.LogWarning("{Problem}", fault);
+            log.LogWarning("migration from {Plugin}: {Reason}", plugin, fault);
         _faults = faults;
         var desired = peers.Select(p => p.Tunnel).OfType<TunnelEvent.TunnelOpened>().ToImmutableSortedDictionary(t => t.Peer, t => t);
         foreach (var stale in tunnels.Values.Where(t => IsManaged(t) && !desired.ContainsKey(t.Peer)))

@@ -11,6 +11,7 @@ internal static class FrrChanges
     public static List<string> Compute(FrrState running, FrrConfiguration desired)
     {
         var commands = new List<string>();
+        // A filter (a route map or prefix list) is named by a hash of its content, so only its line count can differ, if it was left incomplete.
         foreach (var (filter, definition) in desired.Filters.Where(filter => running.Filters.GetValueOrDefault(filter.Key) != filter.Value.Length))
             commands.AddRange([.. running.Filters.ContainsKey(filter) ? [$"no {filter}"] : Array.Empty<string>(), .. definition]);
         if (running.Asn is { } other && other != desired.Asn)
@@ -25,6 +26,7 @@ internal static class FrrChanges
     private static List<string> InstanceChanges(FrrState running, FrrConfiguration desired)
     {
         List<string> commands = [.. desired.Settings.Append(DefaultShutdown).Where(setting => !HasSetting(running, setting))];
+        // A neighbor's last command is its description, which is a hash of its settings. A stale neighbor is removed, and added again if still desired.
         var stale = running.Neighbors.Where(n => n.Value is null || n.Value != desired.Neighbors.GetValueOrDefault(n.Key)?[^1]).Select(n => n.Key).ToHashSet();
         string[] added = [.. desired.Neighbors.Keys.Where(key => stale.Contains(key) || !running.Neighbors.ContainsKey(key))];
         commands.AddRange(stale.Select(key => $"no neighbor {key}"));

@@ -7,8 +7,8 @@ namespace Fabric.Bgp.Agent;
 
 /// <summary>Renders the desired BGP state as bgpd and bfdd commands.</summary>
 /// <remarks>
-/// FRR prints many commands differently from how they were given, so text can't tell what has changed. Filters and BFD profiles therefore have their content in
-/// their names, and each neighbor has a hash of its settings as its description.
+/// FRR prints many commands differently from how they were given, so text can't tell what has changed. Filters and BFD profiles are therefore named after
+/// their content, and each neighbor has a hash of its settings as its description.
 /// </remarks>
 internal sealed class FrrConfiguration
 {
@@ -17,6 +17,8 @@ internal sealed class FrrConfiguration
 
     private const int ConnectRetrySeconds = 5;
 
+    /// <param name="plan">Each of its routes refers to an export: a combination of peers and attributes, identified by a route tag.</param>
+    /// <param name="previousExports">They stay configured, so that changing a route's export does not withdraw the route.</param>
     public FrrConfiguration(BgpPlan plan, ImmutableArray<BgpExport> previousExports)
     {
         if (plan.Neighbors.IsEmpty)
@@ -104,7 +106,7 @@ internal sealed class FrrConfiguration
         $"timers {neighbor.HoldSeconds / 3} {neighbor.HoldSeconds}",
         $"timers connect {ConnectRetrySeconds}",
         // IPv4 routes with an IPv6 next hop (RFC 8950). An unnumbered session has that anyway.
-        neighbor.Address is { IsV6: true } && neighbor.Families.Contains(false) ? "capability extended-nexthop" : null,
+        neighbor.Address is { IsV6: true } && neighbor.Families.Any(isV6 => !isV6) ? "capability extended-nexthop" : null,
         // FRR announces the capability by default, and some routers then keep the routes of a session that has ended.
         neighbor.RestartSeconds is null ? "graceful-restart-disable" : "graceful-restart",
         neighbor.Bfd is { } bfd ? $"bfd profile {AddBfdProfile(bfd)}" : null,
@@ -112,11 +114,11 @@ internal sealed class FrrConfiguration
 
     private static IEnumerable<string?> ActionsOf(BgpTarget target)
     {
-        var communities = target.Communities.ToLookup(community => community.Count(':') == 2);
+        var byIsLarge = target.Communities.ToLookup(community => community.Count(':') == 2);
         return
         [
-            communities[false].Any() ? $"set community {string.Join(' ', communities[false])}" : null,
-            communities[true].Any() ? $"set large-community {string.Join(' ', communities[true])}" : null,
+            byIsLarge[false].Any() ? $"set community {string.Join(' ', byIsLarge[false])}" : null,
+            byIsLarge[true].Any() ? $"set large-community {string.Join(' ', byIsLarge[true])}" : null,
             target.LocalPreference is { } preference ? $"set local-preference {preference}" : null,
             target.Prepend.IsEmpty ? null : $"set as-path prepend {string.Join(' ', target.Prepend)}",
         ];

@@ -12,7 +12,7 @@ internal sealed record BgpAdvertisement(string Name, ImmutableArray<BgpRouteKind
 {
     public ImmutableArray<string> PodIPPools { get; init; } = [];
 
-    /// <summary>Whether the pool is advertised. A listed pool counts even if spec.advertise lacks PodIPPool, so the list is never ignored.</summary>
+    /// <summary>Whether the pool is advertised. A pool in spec.podIPPools is, even if spec.advertise lacks PodIPPool.</summary>
     public bool SelectsPodIPPool(string pool) => PodIPPools.IsEmpty ? Kinds.Contains(BgpRouteKind.PodIPPool) : PodIPPools.Contains(pool);
 }
 

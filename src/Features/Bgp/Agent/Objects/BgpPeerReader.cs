@@ -29,6 +29,7 @@ internal static class BgpPeerReader
             Port = Number("spec.port", spec.Port ?? BgpNeighbor.DefaultPort, 1, ushort.MaxValue),
             MultihopTtl = spec.EbgpMultihop is null ? null : Number("spec.ebgpMultihop", spec.EbgpMultihop, 2, 255),
             HoldSeconds = Number("spec.holdTimeSeconds", spec.HoldTimeSeconds ?? BgpNeighbor.DefaultHoldSeconds, 3, ushort.MaxValue),
+            // False is IPv4, and true IPv6. The default is the address's family, or both for an unnumbered session.
             Families = spec.Families is { IsEmpty: false } families ? [.. families.Select(IsV6).Distinct().Order()]
                 : address is { } a ? [a.IsV6] : [false, true],
             Password = spec.PasswordSecret is { } secret ? PasswordOf(secret, readSecret) : null,

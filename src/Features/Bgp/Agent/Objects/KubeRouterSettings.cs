@@ -41,7 +41,7 @@ internal sealed record KubeRouterSettings(uint? Asn, ImmutableArray<BgpNeighbor>
 
         string[] List(string name) => Text(name)?.Split(',', StringSplitOptions.TrimEntries) ?? [];
 
-        // The older form has one list for each field.
+        // Without the annotation peers, kube-router has one comma-separated annotation for each field: peer.ips, peer.asns and so on.
         IEnumerable<Func<string, (string Field, string? Text)>> ListedPeers() => List("peer.ips").Select((_, i) => (Func<string, (string, string?)>)(key =>
         {
             var name = key switch { "remoteip" => "peer.ips", "remoteasn" => "peer.asns", _ => $"peer.{key}s" };
@@ -87,6 +87,7 @@ internal sealed record KubeRouterSettings(uint? Asn, ImmutableArray<BgpNeighbor>
         }
     }
 
+    /// <param name="peer">Looks up one of the peer's keys, and returns the field's name for messages and its value.</param>
     private static BgpNeighbor NeighborOf(Func<string, (string Field, string? Text)> peer, uint localAsn)
     {
         var (ip, asn, port, source, password) = (peer("remoteip"), peer("remoteasn"), peer("port"), peer("localip"), peer("password"));

@@ -12,8 +12,8 @@ namespace Fabric.Compatibility.Agent;
 
 /// <summary>Tunnels to the nodes that still run flannel.</summary>
 /// <remarks>
-/// Those nodes need no change. A migrated Node keeps flannel's annotations, so they keep sending its pods' packets to its address, and Fabric's bridge
-/// accepts any destination MAC from a tunnel.
+/// Those nodes need no change. A migrated Node keeps flannel's annotations, so flannel still sends packets for its pods to its address. They are addressed
+/// to the MAC of its former flannel device, but Fabric's bridge accepts any destination MAC from a tunnel.
 /// </remarks>
 internal sealed class FlannelPeers(
     IKubernetesApi api, NodeParameters node, NodeProjection projection, IEntityHost host, TimeProvider time, ILogger<FlannelPeers> log)

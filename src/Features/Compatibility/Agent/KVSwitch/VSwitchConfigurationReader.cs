@@ -10,6 +10,6 @@ internal sealed class VSwitchConfigurationReader : ConfigurationReader
     public override CniConfiguration Read(ConfigurationInput input) =>
         base.Read(input) with { IsDefaultGateway = ReadOrDefault(input.Command, () => CniJson.Bool(input.Json, "isDefaultGateway"), false) };
 
-    // k-vswitch ignores this key, and existing configurations have values that are too large for a tunnel.
+    // Ignore the key mtu: k-vswitch ignores it too, and existing configurations have values that are too large for a tunnel.
     protected override int Mtu(ConfigurationInput input) => 0;
 }

@@ -8,7 +8,7 @@ namespace Fabric.Compatibility.Agent;
 
 /// <summary>The settings of k-vswitch, a CNI plugin that Fabric can replace, keyed by k-vswitch's names for them.</summary>
 /// <param name="Source">The origin of the settings, for messages.</param>
-/// <param name="IsPerNode">Whether they apply to one node. If they differ from this agent's options, only that node is unreachable.</param>
+/// <param name="IsPerNode">Whether they are one node's. A conflict with an explicit option is then no error, because it cuts off only that node.</param>
 public sealed record VSwitchSettings(
     string Source, [property: JsonPropertyName("IsOfOneNode")] bool IsPerNode, ImmutableSortedDictionary<string, string> Values)
 {

@@ -160,7 +160,7 @@ public sealed class LinenBridges(Func<OpenVSwitchDatabase?> database, string dat
         ImmutableArray<PortSpec> missing = [.. remotes.Where(r => !tunnelsByRemote[r.ToString()].Any()).Select(TunnelTo)];
         if (!missing.IsEmpty)
         {
-            // Linen's own bridges run spanning tree. It would block one of three tunnels, and no other node would forward that traffic.
+            // Linen's own bridges run spanning tree. It would block tunnels of the full mesh, and no node relays traffic between tunnels.
             await db.WaitAppliedAsync(await db.CommitAsync(
                 OpenVSwitchTransactions.AddPorts(bridge, missing).With(DisableSpanningTree(row.Uuid)), cancellationToken), cancellationToken);
         }

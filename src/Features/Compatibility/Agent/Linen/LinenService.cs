@@ -124,7 +124,7 @@ public sealed class LinenService(LinenBridges bridges, NodeProjection projection
                 }
                 return CniReply.Done;
             default:
-                // Fails while Open vSwitch does not answer.
+                // STATUS: this call throws while Open vSwitch does not answer.
                 _ = bridges.ListRequirements();
                 return CniReply.Done;
         }

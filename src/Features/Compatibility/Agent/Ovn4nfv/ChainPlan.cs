@@ -4,7 +4,7 @@ using Fabric.Messages;
 namespace Fabric.Compatibility.Agent;
 
 /// <summary>
-/// A service function chain resolved to its current pods: whose packets each forwards, and by which routes. IPv4 only, as in the Nodus (ovn4nfv) CNI plugin.
+/// A service function chain resolved to its current pods: the networks that each pod connects, and its routes. IPv4 only, as in Nodus (ovn4nfv).
 /// </summary>
 /// <param name="Name">The object, as NAMESPACE/NAME.</param>
 /// <param name="Networks">From left to right: the networks before the first pod, the one between each pair of pods, and those after the last pod.</param>
@@ -61,7 +61,7 @@ public sealed record ChainPlan(
         {
             var named = end.Network is { } givenName ? networkByName(givenName.Value) : null;
             var resolved = end.Subnet is not { } subnet || named?.Subnet.Overlaps(subnet) == true ? named : networkBySubnet(subnet);
-            // Networks defined by Fabric's own CRD are not known here.
+            // The lookups find only ovn4nfv's networks. Assume that an unknown name with a subnet is a network of Fabric's own CRD.
             if (resolved is null && named is null && end is { Network: { } endName, Subnet: { } addresses })
                 resolved = new ChainNetwork(endName, addresses);
             if (resolved is null)

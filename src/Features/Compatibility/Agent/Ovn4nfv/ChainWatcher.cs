@@ -10,8 +10,8 @@ namespace Fabric.Compatibility.Agent;
 
 /// <summary>Watches ovn4nfv's NetworkChaining objects (service function chains) and their pods. Not thread-safe.</summary>
 /// <remarks>
-/// A cluster without such objects needs one watch. The first chain adds two, and each label selector of a chain adds one. Errors are not reported: a
-/// cluster that never had the plugin lacks the CRDs, and other watchers report an unreachable API server.
+/// A cluster without such objects needs one watch. The first chain adds the watches of Networks and ProviderNetworks, and each label selector of a chain
+/// adds a pod watch. Errors are not reported: a cluster that never had the plugin lacks the CRDs, and other watchers report an unreachable API server.
 /// </remarks>
 public sealed class ChainWatcher(IKubernetesApi api, TimeProvider time)
 {

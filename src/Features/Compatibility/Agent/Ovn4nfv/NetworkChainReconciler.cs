@@ -75,7 +75,7 @@ public sealed class NetworkChainReconciler(IKubernetesApi api, KnownPods pods, N
         }
     }
 
-    /// <summary>Watches namespaces only once a chain selects pods by namespace labels, which few clusters do.</summary>
+    /// <summary>Watches namespaces, for their labels, only once an end of a chain has a podSelector. Few clusters have one.</summary>
     private async Task WatchNamespacesAsync(CancellationToken cancellationToken)
     {
         await _chains.Changed.UntilAsync(() => _chains.Snapshot()?.Any(SelectsPods) == true, cancellationToken);

@@ -5,7 +5,7 @@ using Fabric.Messages;
 
 namespace Fabric.Compatibility.Agent;
 
-/// <summary>An ovn4nfv or Nodus object that defines a network. All of their kinds are read into this type.</summary>
+/// <summary>An object of ovn4nfv or its successor Nodus that defines a network or a service chain. All of their kinds are read into this type.</summary>
 public sealed record Ovn4nfvObject(ObjectMeta Metadata, Ovn4nfvSpec? Spec = null, Ovn4nfvStatus? Status = null) : IApiObject;
 
 /// <param name="CniType">Which plugin the object is for.</param>

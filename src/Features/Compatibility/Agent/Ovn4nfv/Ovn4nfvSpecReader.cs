@@ -28,7 +28,7 @@ internal static class Ovn4nfvSpecReader
             ImmutableArray<NetworkSubnet> subnets = spec.Subnet is not null
                 ? [ReadSubnet("spec", new Ovn4nfvSubnet(spec.Subnet, spec.Gateway))]
                 : [.. ReadFirstSubnet("spec.ipv4Subnets", spec.Ipv4Subnets), .. ReadFirstSubnet("spec.ipv6Subnets", spec.Ipv6Subnets)];
-            // With an invalid provider interface, the network would work only within the cluster.
+            // Reject an invalid provider interface here. Otherwise the network would be created, but work only within the cluster.
             _ = ProviderInterface.Read(spec);
             return (name, new DesiredNetwork(null, [.. subnets.OrderBy(s => s.Cidr)]));
         }
@@ -39,8 +39,8 @@ internal static class Ovn4nfvSpecReader
     }
 
     /// <summary>
-    /// The prefix length of each node's address block. A subnet smaller than /22 is split into 16 blocks, so that 16 nodes can have pods on it.
-    /// The original plugin shared one address pool among all nodes.
+    /// The prefix length of each node's address block. For IPv4 it is 26. A subnet smaller than /22 is split into 16 blocks instead, none smaller than /30.
+    /// The original plugin shared one address pool among all nodes, so a small subnet must still serve many nodes.
     /// </summary>
     public static int BlockPrefixLength(Cidr subnet) => subnet.IsV6
         ? VirtualNetworks.DefaultBlockPrefixLength(subnet)

@@ -16,8 +16,8 @@ namespace Fabric.Compatibility.Agent;
 
 /// <summary>Attaches this node's interfaces to the networks of ProviderNetwork objects, and releases them when the objects are deleted.</summary>
 /// <remarks>
-/// Lives on the event loop. Attached interfaces are journalled, so a node that starts without the API server forwards as before. An interface is released
-/// only after the flows that refer to its port number are gone, because another interface may reuse the number.
+/// Lives on the event loop. An attached interface is its network's uplink. Uplinks are journalled, so a node that starts without the API server forwards as
+/// before. An interface is released only after the flows that refer to its port number are gone, because another interface may reuse the number.
 /// </remarks>
 public sealed class ProviderNetworks : IAgentPart, INetworkUplinks
 {
@@ -43,6 +43,8 @@ public sealed class ProviderNetworks : IAgentPart, INetworkUplinks
     private readonly Ovn4nfvWarnings _warnings;
     private readonly AsyncSignal _wake = new();
     private readonly ChangeSignal _passEnded = new();
+
+    /// <summary>The journal position at which each interface was first found unused.</summary>
     private readonly Dictionary<InterfaceName, long> _unusedSince = [];
 
     /// <summary>The VLAN interfaces that the agent created, including those from before a restart.</summary>
@@ -71,7 +73,7 @@ public sealed class ProviderNetworks : IAgentPart, INetworkUplinks
         await _passEnded.UntilAsync(() => !IsStarting() && WhyPending(network) is null, UplinkTimeout, _time, cancellationToken);
         return WhyPending(network);
 
-        // Only for the first seconds, so that an API server that hangs does not delay every pod.
+        // Wait for the first list of objects only shortly after startup, so that an API server that hangs does not delay every pod.
         bool IsStarting() => _objects is { HasSynced: false, Fault: null } && _time.GetElapsedTime(_createdAt) < FirstListTimeout;
     }
 
@@ -112,7 +114,7 @@ public sealed class ProviderNetworks : IAgentPart, INetworkUplinks
         }
     }
 
-    /// <returns>Null unless the network is about to get an uplink.</returns>
+    /// <returns>Why the network does not have its uplink yet; null if it has one, or will get none.</returns>
     private string? WhyPending(NetworkName network)
     {
         if (_projection.State.Networks.GetValueOrDefault(network) is not { Uplink: null } joined)

@@ -146,7 +146,7 @@ internal static class OvsNetworkReader
             if (first is { } from && last is { } to)
                 vlans.UnionWith(Enumerable.Range(from, to - from + 1));
         }
-        // Without any VLAN, the port would carry them all.
+        // Reject a list that yields no VLAN: Open vSwitch reads empty trunks as all VLANs.
         return vlans.Count == 0 && CniJson.Array(json, "trunk").Any()
             ? throw CniJson.Invalid("trunk", json.GetProperty("trunk"), "a list with at least one id, or one range with minID and maxID")
             : [.. vlans];

@@ -171,8 +171,8 @@ internal sealed class OvsPlugin(
     }
 
     /// <summary>
-    /// Resumes a detachment that needs the pod's namespace, using the namespace of this request. If the agent dies, a virtual function stays in the
-    /// namespace, and the next agent can't enter it.
+    /// Retries the return of a virtual function from the pod to the host. A restarted agent may be unable to enter the pod's network namespace until a
+    /// request such as this one passes it again.
     /// </summary>
     private void ResumeDetaching(CniRequest request)
     {

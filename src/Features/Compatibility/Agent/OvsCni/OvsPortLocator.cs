@@ -59,9 +59,10 @@ internal sealed class OvsPortLocator(NodeProjection projection, IUserBridges bri
         {
             if (port.Request!.UserBridge is not { Function: { } assigned } userPort || assigned.Address != address)
                 continue;
-            // A repeated ADD: the virtual function is already in the pod, where it can't be inspected from the host.
+            // A repeated ADD: the virtual function is already in the pod, where it can't be inspected from the host. The bridge's name stands in for
+            // the uplink, and finds the same bridge, because each bridge has an internal port with its own name.
             return attachment == request.Attachment
-                ? (new VfLookup.Found(assigned, port.Request.HostInterface, [userPort.Bridge]), null) // A bridge has a port of its own name.
+                ? (new VfLookup.Found(assigned, port.Request.HostInterface, [userPort.Bridge]), null)
                 : (null, CniErrors.TryAgainLater($"deviceID {address} is still attached to {attachment}", request.Correlation));
         }
         try

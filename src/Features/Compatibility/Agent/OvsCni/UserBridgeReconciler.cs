@@ -51,8 +51,8 @@ public sealed class UserBridgeReconciler : IAgentPart
 
     public async Task RunAsync(CancellationToken cancellationToken)
     {
-        // After a downgrade and an upgrade, the state comes from a snapshot of a release that does not know these ports. Their own event streams still have
-        // the data.
+        // After a downgrade and an upgrade, the state may come from an older release's snapshot, in which these ports have only a placeholder network and
+        // no bridge. Each port's own event stream still has its bridge, so the port is told to journal it again.
         var lost = _projection.State.Ports
             .Where(p => p.Value.Request is { UserBridge: null, Virtual: { } v } && v.Network == UserBridgePort.PlaceholderNetwork.Network)
             .Select(p => p.Key).ToArray();

@@ -23,7 +23,7 @@ public sealed class UserPortPolicies : IAgentPart
     private readonly ILogger _log;
     private readonly AsyncSignal _wake = new();
     private readonly SortedDictionary<AttachmentId, (PolicyState Policies, string Rules)> _applied = [];
-    private readonly HashSet<AttachmentId> _unreachable = [];
+    private readonly HashSet<AttachmentId> _warned = [];
     private (AttachmentId Attachment, Task Work) _inProgress = (default, Task.CompletedTask);
     private object? _ports;
     private object? _policies;
@@ -60,7 +60,7 @@ public sealed class UserPortPolicies : IAgentPart
             var ports = _projection.State.Ports;
             foreach (var detached in _applied.Keys.Where(a => !ports.ContainsKey(a)).ToList())
                 _applied.Remove(detached);
-            _unreachable.RemoveWhere(a => !ports.ContainsKey(a));
+            _warned.RemoveWhere(a => !ports.ContainsKey(a));
             foreach (var attachment in ports.Keys)
             {
                 // The port may have been detached while other ports were processed.
@@ -97,11 +97,11 @@ public sealed class UserPortPolicies : IAgentPart
                     $"the agent does not see {request.Sandbox.Path}; its container must have the host's /run/netns, with mountPropagation HostToContainer", true);
             await _kernel.SetPoliciesAsync(sandbox, rules, cancellationToken);
             _applied[request.Attachment] = (state, rules);
-            _unreachable.Remove(request.Attachment);
+            _warned.Remove(request.Attachment);
         }
         catch (KernelException e)
         {
-            if (policies is not null && _unreachable.Add(request.Attachment))
+            if (policies is not null && _warned.Add(request.Attachment))
                 _log.LogWarning("the current policy rules for {Attachment} of pod {Pod} are not enforced: {Reason}",
                     request.Attachment, request.Pod, e.Message);
         }

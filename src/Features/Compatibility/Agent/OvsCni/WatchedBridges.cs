@@ -22,7 +22,7 @@ internal sealed class WatchedBridges : IAsyncDisposable
     /// <summary>The bridges of the managed ports.</summary>
     public ImmutableSortedSet<string> Bridges { get; set; } = [];
 
-    /// <summary>The names of these ports, and so of their interfaces.</summary>
+    /// <summary>The names of the managed ports, which are also the names of their interfaces.</summary>
     public ImmutableSortedSet<string> Ports { get; set; } = [];
 
     /// <summary>Completes when the last requested change is done.</summary>
