@@ -34,7 +34,7 @@ internal sealed class ChangeTracker(Action<ObjectChange> changed, Func<string, b
 
     public void Deleted(string kind, ObjectKey key)
     {
-        // The node's own journal has the lifetimes of pods.
+        // The creation and deletion of pods are not reported, because the node's main journal already has them.
         if (_lastSeen.Remove((kind, key)) && kind != Pod)
             Report(kind, key, ObjectChange.Deleted, [], null);
     }

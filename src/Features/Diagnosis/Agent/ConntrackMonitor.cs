@@ -14,6 +14,7 @@ internal sealed class ConntrackMonitor(Func<ConntrackLoad?> read, IFaultLog faul
 
     public async Task RunAsync(CancellationToken cancellationToken)
     {
+        // Without a peer, the key denotes a fault of this node itself.
         var key = NodeFault.KeyOf(null, isV6: false);
         while (true)
         {

@@ -9,7 +9,7 @@ namespace Fabric.Diagnosis.Agent;
 
 /// <summary>Probes the paths to other nodes, and records faults. The probe rate is independent of the cluster's size. Lives on the event loop.</summary>
 /// <remarks>
-/// Each round probes a few paths with failed connections or a fault, and two that carry traffic. Idle paths are probed less often, round-robin.
+/// Each round probes a few suspect paths, which have failed connections or a fault, and two that carry traffic. Idle paths are probed less often, in turn.
 /// </remarks>
 internal sealed class PathMonitor(PathProbe probe, Func<NodeState> state, IFaultLog faults, TimeProvider time) : IAgentPart, ITrafficListener
 {

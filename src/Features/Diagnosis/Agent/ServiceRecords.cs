@@ -13,13 +13,13 @@ internal static class ServiceRecords
     public static ServiceRecord Of(ServiceObject service)
     {
         // Read it without its metadata, so that a Service labelled for another proxy is not skipped.
-        var (metadata, served) = (service.Metadata, ServiceObjectReader.Read(service with { Metadata = new ObjectMeta() }));
+        var (metadata, parsed) = (service.Metadata, ServiceObjectReader.Read(service with { Metadata = new ObjectMeta() }));
         var selector = service.Spec?.Selector is { IsEmpty: false } labels ? string.Join(',', labels.Select(label => $"{label.Key}={label.Value}")) : null;
-        return new ServiceRecord(metadata.Namespace!, metadata.Name!, served?.Addresses ?? [], PortsOf(service.Spec?.Ports), selector,
+        return new ServiceRecord(metadata.Namespace!, metadata.Name!, parsed?.Addresses ?? [], PortsOf(service.Spec?.Ports), selector,
             service.Spec is { Type: "ExternalName", ExternalName: var name } ? name : null,
-            served?.InternalPolicy ?? TrafficPolicy.Cluster, served?.ExternalPolicy ?? TrafficPolicy.Cluster, served?.SourceRanges,
+            parsed?.InternalPolicy ?? TrafficPolicy.Cluster, parsed?.ExternalPolicy ?? TrafficPolicy.Cluster, parsed?.SourceRanges,
             metadata.Namespace == "kube-system" && metadata.Labels?.GetValueOrDefault("k8s-app") == "kube-dns"
-                && metadata.Name != "kube-dns-upstream" && served?.Ports.Any(port => port.Port == DnsLayout.DnsPort) == true);
+                && metadata.Name != "kube-dns-upstream" && parsed?.Ports.Any(port => port.Port == DnsLayout.DnsPort) == true);
     }
 
     public static SliceRecord Of(EndpointSliceObject slice) => new(slice.Metadata.Namespace!, slice.Metadata.Name!,

@@ -16,7 +16,7 @@ internal sealed class ServiceWatcher(IKubernetesApi api, Func<NodeState> state, 
     /// <summary>Limits the time for which one event blocks the event loop.</summary>
     private const int ObjectsPerEvent = 200;
 
-    private static readonly TimeSpan s_interval = TimeSpan.FromSeconds(1), s_recordingInterval = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan s_interval = TimeSpan.FromSeconds(1), s_recorderCheckInterval = TimeSpan.FromMinutes(1);
 
     /// <summary>In a small cluster every node records Services; in a large one, only the first few nodes by name.</summary>
     private bool IsRecorder => state() is { Agent.Node: var localNode, Tunnels: var tunnels, PodCidrs.IsEmpty: false }
@@ -47,7 +47,7 @@ internal sealed class ServiceWatcher(IKubernetesApi api, Func<NodeState> state, 
     /// </summary>
     private async Task WaitUntilJoinedAsync(CancellationToken cancellationToken)
     {
-        // A recorder that restarts has its peers in the journal, and goes on without the cluster store.
+        // A node that recorded Services before a restart has its peers in its journal, so it does not wait for the cluster store.
         while (!join.HasMesh() && !recorder.HasServices)
             await Task.Delay(s_interval, time, cancellationToken);
         var ordering = state().Ordering;
@@ -77,7 +77,7 @@ internal sealed class ServiceWatcher(IKubernetesApi api, Func<NodeState> state, 
     private async Task WaitWhileRecorderAsync(CancellationToken cancellationToken)
     {
         while (IsRecorder)
-            await Task.Delay(s_recordingInterval, time, cancellationToken);
+            await Task.Delay(s_recorderCheckInterval, time, cancellationToken);
     }
 
     private Func<Action<ObjectKey>, Informer<T, TRecord>> Watch<T, TRecord>(ResourceKind<T> kind, Func<T, TRecord> read)

@@ -33,7 +33,7 @@ internal sealed record Attempt(NodeName Node, TrafficFlow Flow, TrafficOutcome? 
         from node in nodes
         from flow in node.Value.Flows
         from sample in SamplesOf(node.Key, flow)
-        // A short range may lie between two samples of one failure.
+        // A short range may lie between two samples of one ongoing failure. Move the later sample into the range, so that the failure is seen.
         let attempt = !sample.IsSuccess && sample.PreviousTime < range.Since && sample.Time > range.Until ? sample with { Time = range.Until.Value } : sample
         where attempt.Time >= range.Since && !(attempt.Time > range.Until) && Enum.IsDefined(attempt.Protocol)
         orderby attempt.Time

@@ -41,7 +41,7 @@ internal sealed class ClientRoute(ConnectionEnd client, IpAddress source, Packet
 
     public IEnumerable<NodeName> Nodes => Legs.SelectMany(leg => leg.Nodes).Concat(new[] { client.Node, EntryNode }.OfType<NodeName>()).Distinct();
 
-    /// <summary>Whether the attempt belongs to this route.</summary>
+    /// <summary>Whether the attempt belongs to this route. A record of a DNS error, which has a <c>Lookup</c>, belongs to none.</summary>
     public bool Includes(Attempt attempt)
     {
         var flow = attempt.Flow;
@@ -50,7 +50,7 @@ internal sealed class ClientRoute(ConnectionEnd client, IpAddress source, Packet
             return false;
         if (Frontends.IsEmpty)
             return LegOf(attempt) is not null;
-        // A packet that is denied on its way back from kube-proxy no longer shows its Service.
+        // A policy's denial (a null outcome) of a packet that kube-proxy has already translated records the endpoint, but not the Service.
         if (attempt.Outcome is null && flow.Service is null && LegOf(attempt) is not null)
             return true;
         return flow.Service is { Address: null, Name: var name }
@@ -78,7 +78,7 @@ internal sealed class Leg(ConnectionEnd target, Period period, PacketQuery packe
     /// <summary>The nodes that its packets crossed, in order.</summary>
     public List<(Period Period, NodeName[] Nodes)> Paths { get; } = [];
 
-    /// <summary>The attempts as the target's node recorded them, if that is not the first node.</summary>
+    /// <summary>The attempts as the target's node recorded them, if that is not the first node on the path.</summary>
     public List<Attempt> TargetAttempts { get; } = [];
 
     /// <summary>Where its packets left the pod network, oldest first; empty if they stay inside.</summary>
@@ -94,5 +94,5 @@ internal sealed class Leg(ConnectionEnd target, Period period, PacketQuery packe
 }
 
 /// <summary>How packets left the pod network, starting at a given time.</summary>
-/// <param name="Origin">The event that changed it; null for the first.</param>
+/// <param name="Origin">The journal event that changed the exit; null for the first exit, or if it is unknown.</param>
 internal sealed record NetworkExit(DateTimeOffset From, PacketOutcome.ToHost Outcome, string? Origin);

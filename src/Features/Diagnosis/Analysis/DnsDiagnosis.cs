@@ -6,7 +6,10 @@ namespace Fabric.Diagnosis;
 /// <summary>Diagnoses the DNS lookup that precedes a connection.</summary>
 internal static class DnsDiagnosis
 {
-    private const int MaxResolvers = 3, MaxLegs = 16;
+    private const int MaxResolvers = 3;
+
+    /// <summary>The number of pairs of a client and a resolver endpoint that are examined for each resolver.</summary>
+    private const int MaxPairs = 16;
 
     /// <summary>Lists the connections (routes) to examine: those to the resolvers that the clients queried, or else to the cluster's DNS Service.</summary>
     /// <returns>Empty if the destination has no DNS name and no DNS query has failed.</returns>
@@ -14,10 +17,10 @@ internal static class DnsDiagnosis
     {
         var (names, clients, target) = (new NameResolver(source), plan.Connection.Source, plan.Connection.Target);
         var queries = plan.Attempts.FindAll(attempt => attempt is { RequestedPort: DnsLayout.DnsPort, Protocol: PacketProtocol.Udp, Flow.Lookup: null });
-        // Applications find a Service by its name.
-        var isImplied = target is { Service: not null, Address: null } && queries.Exists(query => !query.IsSuccess)
+        // Applications find a Service by its DNS name, so failed DNS queries matter even if the user named the Service and not a domain.
+        var isLookupImplied = target is { Service: not null, Address: null } && queries.Exists(query => !query.IsSuccess)
             && !plan.Routes.Exists(route => route.Port == DnsLayout.DnsPort);
-        if (target.Domain is null && !isImplied || clients.Instances.All(client => client.Pod is null))
+        if (target.Domain is null && !isLookupImplied || clients.Instances.All(client => client.Pod is null))
             return [];
         var resolvers = new List<ResolvedEndpoint?>();
         foreach (var flow in queries.Select(query => query.Flow).Reverse().DistinctBy(flow => flow.Service?.Name ?? $"{flow.RequestedAddress}")
@@ -27,7 +30,7 @@ internal static class DnsDiagnosis
             resolvers.Add(await names.FindClusterDnsAsync());
         var plans = new List<RoutePlan>();
         foreach (var resolver in resolvers.OfType<ResolvedEndpoint>())
-            plans.Add(await new RoutePlanner(source, MaxLegs).PlanAsync(new ConnectionQuery(clients, resolver, PacketProtocol.Udp, DnsLayout.DnsPort)));
+            plans.Add(await new RoutePlanner(source, MaxPairs).PlanAsync(new ConnectionQuery(clients, resolver, PacketProtocol.Udp, DnsLayout.DnsPort)));
         return plans;
     }
 

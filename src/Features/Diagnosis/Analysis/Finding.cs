@@ -29,6 +29,9 @@ internal sealed record Finding(Cause Cause, string Reason, Period Period, Leg? L
 
     public bool AppliesTo(Leg? leg) => Leg is null || leg is null || Leg == leg;
 
+    /// <summary>Whether this cause accounts for a failed attempt. An attempt with a null outcome was denied by a policy.</summary>
+    /// <param name="leg">The attempt's target; null if no endpoint or an unexpected one was chosen.</param>
+    /// <param name="margin">Widens the period at both ends.</param>
     public bool Explains(Attempt attempt, Leg? leg, TimeSpan margin) => AppliesTo(leg) && Period.Contains(attempt.Time, margin) && Cause switch
     {
         Cause.NoService or Cause.NoEndpoint or Cause.WrongPort or Cause.SourceRange => leg is null || attempt.Outcome == TrafficOutcome.Unanswered,

@@ -14,7 +14,7 @@ internal static class Investigation
         var nodes = routes.SelectMany(route => route.Nodes).ToHashSet();
         await using var journals = new ReplayedJournals(source);
         var reading = source.QueryAsync([.. nodes, source.LocalNode], EvidenceRoutes.Node, _ => source.Range);
-        // This request finds the agents that don't answer, with a short timeout, before their journals are fetched. Files are read meanwhile.
+        // Wait for live agents first, so that those that don't answer are known before their journals are fetched. Files can be read during the replay.
         if (source.IsLive)
             await reading;
         var results = await ReplayAsync(routes, nodes, journals);
@@ -78,7 +78,7 @@ internal static class Investigation
         {
             var node = leg.Target.Node!.Value;
             var arrivals = attempts[(node, leg.Packet.Source.Address, route.Protocol)].Where(attempt => route.LegOf(attempt) == leg);
-            // A masqueraded address is shared with other clients.
+            // If the client's node has no records, the target's stand in for them, unless the source is masqueraded: other clients share that address.
             if (unobserved.Contains(route) && leg.Packet.Source.Address == route.Source)
                 route.Attempts.AddRange(arrivals.Select(attempt => (attempt, (Leg?)leg)));
             else

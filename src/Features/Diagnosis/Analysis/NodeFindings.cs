@@ -18,7 +18,7 @@ internal sealed class NodeFindings(EvidenceSource source, IReadOnlyDictionary<No
             foreach (var (period, nodes) in leg.Paths)
             {
                 var nodeFindings = nodes.SelectMany(node => FaultsOf(node).Where(fault => fault.Peer is null), DescribeNodeFault).ToList();
-                // Probes fail too while Open vSwitch is down or conntrack is full.
+                // Probes also fail while Open vSwitch is down or conntrack is full, so ignore the path faults that lie within such a node fault.
                 var pathFindings = nodes.Zip(nodes.Skip(1)).SelectMany(hop => FindPathFaults(hop.First, hop.Second, route.Source.IsV6, leg))
                     .Where(path => !nodeFindings.Exists(fault =>
                         fault.Period.Contains(path.Period.From, s_detectionTime / 2) && fault.Period.Contains(path.Period.To, s_detectionTime / 2)));
@@ -56,7 +56,7 @@ internal sealed class NodeFindings(EvidenceSource source, IReadOnlyDictionary<No
         if (finding.IsPartial)
             return finding with { Period = period };
         var lastLost = lost.FindLast(a => period.Contains(a.Time))?.Time;
-        // A firewall may drop only the probes.
+        // Discard the fault if real packets arrived during it: a firewall may drop only the probes.
         if (lastLost is null ? passed.Exists(IsInside) : leg.TargetAttempts.Exists(a => a.Outcome == TrafficOutcome.Unanswered && IsInside(a.Time)))
             return null;
         return finding with { Period = period with { To = passed.Where(time => time > lastLost).Append(period.To).Min() } };

@@ -25,7 +25,7 @@ internal sealed class OutcomeFindings(EvidenceSource source, IReadOnlyDictionary
             leg => leg.TargetAttempts.Where(arrival => arrival.Outcome is null), (leg, arrival) => (Attempt: arrival, Leg: (Leg?)leg));
         foreach (var (attempt, leg) in route.Attempts.Where(p => !p.Attempt.IsSuccess).Concat(denied).OrderBy(p => p.Attempt.Time))
         {
-            // A packet that is lost in transit never reaches the target's policies.
+            // Prefer node and path faults: a packet that is lost in transit never reaches the target's policies.
             if ((route.Findings.Find(f => f.Cause is Cause.NodeDown or Cause.BrokenPath && leg is not null && f.Explains(attempt, leg, default))
                 ?? route.Findings.Find(f => f.Explains(attempt, leg, default))
                 ?? route.Findings.Find(f => !f.IsMomentary && f.Explains(attempt, leg, Attempt.Tolerance))) is { } finding)
@@ -95,7 +95,7 @@ internal sealed class OutcomeFindings(EvidenceSource source, IReadOnlyDictionary
         if (leg is null || ExitOf(leg, failures) is not { } exit || finding.Cause == Cause.Policy)
             return finding;
         finding = finding with { Evidence = [$"The rules allow it, and the packets were {exit.Outcome}.", .. finding.Evidence] };
-        // A firewall may admit only the former source address.
+        // If the exit changed when the failure began, name that change as the origin: a firewall may admit only the former source address.
         return leg.Exits.IndexOf(exit) is > 0 and var index && (period.From - exit.From).Duration() < 2 * Attempt.Tolerance
             ? finding with { Origin = exit.Origin, Evidence = finding.Evidence.Insert(1, $"Before that, they were {leg.Exits[index - 1].Outcome}.") }
             : finding;
@@ -220,7 +220,7 @@ internal sealed class OutcomeFindings(EvidenceSource source, IReadOnlyDictionary
                     pod is null ? null : $"kubectl describe pod {DiagnosisText.KubectlArgs(pod)}"),
             };
         }
-        // The target's journal may lack that time, so that only its flow records have the denial.
+        // A policy at the target denied it. Tracing misses that if the target's journal does not cover the time, but its flow records show it.
         if (arrivals.Find(arrival => arrival.Outcome is null) is { } denial)
             return DescribeOutcome(route, leg, [denial], period);
         var isAnswered = arrivals.Exists(a => !route.Attempts.Exists(p => p.Attempt.IsSuccess && (p.Attempt.Time - a.Time).Duration() < Attempt.Tolerance));

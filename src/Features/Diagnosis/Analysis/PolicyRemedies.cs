@@ -70,7 +70,7 @@ internal sealed class PolicyRemedies(Func<NodeName?, string?, PodInfo?> labelsOf
     private Step StepFor(PolicyVerdict verdict, PodInfo? pod, ConnectionEnd peerEnd, bool isPodPeer)
     {
         var peer = labelsOf(peerEnd.Node, peerEnd.Pod);
-        // A pod must never be allowed by its address.
+        // Without the labels, give only advice: a manifest must never allow a peer pod by its address, which another pod may get later.
         if (pod is null || peer is null && isPodPeer)
             return new Step(verdict.Remedy ?? "");
         if (PolicyRemedy.ForDenyRule(verdict, peer) is { } exception)

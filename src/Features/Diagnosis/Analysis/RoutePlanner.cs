@@ -34,6 +34,7 @@ internal sealed class RoutePlanner(EvidenceSource source, int maxLegs)
         var clientAddresses = byNode.SelectMany(node => node.SelectMany(client => client.Addresses), (node, address) => (node.Key, address)).ToHashSet();
         var attempts = Attempt.Extract(records, source.Range).Where(attempt => clientAddresses.Contains((attempt.Node, attempt.Flow.Source.Address))).ToList();
         var addresses = AddressesOf(target).ToHashSet();
+        // Records with a Lookup count DNS errors, not connections.
         var relevant = attempts.FindAll(a =>
             a.Flow.Lookup is null && (addresses.Contains(a.Flow.RequestedAddress) || addresses.Contains(a.Flow.Target.Address)));
         var failed = relevant.Where(attempt => !attempt.IsSuccess).ToLookup(attempt => attempt.Flow.Source.Address, attempt => attempt.Flow.Target.Address);
@@ -129,7 +130,7 @@ internal sealed class RoutePlanner(EvidenceSource source, int maxLegs)
         }
         return route;
 
-        // Virtual networks may have the same addresses.
+        // On a virtual network, name the pod too, because the same address may exist on several networks.
         static PacketEndpoint EndOf(ConnectionEnd end, IpAddress address) => new(end.Network is null ? null : end.Pod, address);
     }
 
@@ -160,7 +161,7 @@ internal sealed class RoutePlanner(EvidenceSource source, int maxLegs)
     /// <returns>Whether a leg that still exists was omitted.</returns>
     private bool LimitLegs(List<ClientRoute> routes, ILookup<IpAddress, IpAddress> failed)
     {
-        // The rotation spreads the sample over all clients and all targets.
+        // Among equal pairs, each client starts at a different target (its rotation), so that the kept pairs cover all clients and all targets.
         var kept = routes.SelectMany((route, number) => route.Legs.Select((leg, index) => (route, leg, Rotation: (index + number) % route.Legs.Count)))
             .OrderByDescending(p => (failed[p.route.Source].Contains(p.leg.Address), p.leg.Period.To, -p.Rotation))
             .Select(p => p.leg.Packet).Distinct().Take(maxLegs).ToHashSet();

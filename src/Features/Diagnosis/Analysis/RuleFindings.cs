@@ -8,11 +8,14 @@ using Fabric.Services;
 namespace Fabric.Diagnosis;
 
 /// <summary>Derives a route's node paths and failure causes from tracing its packets through the historical flow tables.</summary>
-/// <remarks>A route is one client's connections to the destination. It has a leg for each target pod or endpoint.</remarks>
+/// <remarks>
+/// A route is one client's connections to the destination. It has a leg for each target pod or endpoint. An exchange is the trace of a packet and its
+/// reply, and a flip is a journal event that changed its verdict.
+/// </remarks>
 internal sealed class RuleFindings(EvidenceSource source, IReadOnlyDictionary<PacketQuery, List<ReplayedOutcome>> results,
     ReplayedJournals journals, IReadOnlyDictionary<NodeName, NodeEvidence> evidence)
 {
-    /// <summary>For a flapping verdict, only this many of the newest changes are looked up in the journals.</summary>
+    /// <summary>For a flapping verdict, causes are looked up only for this many of the newest failures, each with its recovery.</summary>
     private const int MaxExplained = 5;
 
     private const string MaskedDenialNote = "It would have been denied before too, but the packets did not get that far.";
@@ -22,7 +25,7 @@ internal sealed class RuleFindings(EvidenceSource source, IReadOnlyDictionary<Pa
 
     public async Task AddToAsync(ClientRoute route)
     {
-        // This covers only the Service's address. Each endpoint is a separate leg.
+        // First the drops at the Service's external address, before an endpoint is chosen. The endpoints follow as legs.
         foreach (var (period, result) in PeriodsOf(route.FrontendPacket, route.Client.Period).Where(p => p.Result.Exchange.Service is null))
         {
             if (result.Exchange is { Destination: { Fault: not null, IsUntraceable: false } } or { Fault: PacketOutcome.Dropped }

@@ -6,6 +6,7 @@ using Fabric.Services;
 namespace Fabric.Diagnosis;
 
 /// <summary>Describes failures that are caused by a Service's configuration or endpoints.</summary>
+/// <remarks>A route is one client's connections to the Service. Its entry node is the node whose proxy handles them.</remarks>
 internal sealed class ServiceFindings(ServiceTimeline timeline)
 {
     private string Key => timeline.Versions[^1].Service.Key;

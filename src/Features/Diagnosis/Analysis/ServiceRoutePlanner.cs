@@ -17,6 +17,7 @@ internal sealed class ServiceRoutePlanner(EvidenceSource source, ConnectionQuery
     private readonly Dictionary<NodeName, ServiceScope> _scopes = [];
     private readonly ServiceFindings _findings = new(timeline);
 
+    /// <summary>Whether the queried address is a node's rather than one of the Service's own.</summary>
     private bool IsNodePort =>
         connection.Target.Address is { } named && !timeline.Versions.Any(v => v.Service.Addresses.Any(frontend => frontend.Address == named));
 
@@ -58,10 +59,11 @@ internal sealed class ServiceRoutePlanner(EvidenceSource source, ConnectionQuery
         if (named is { } address && !clusterIps.Contains(address) && port > 0)
             route.FrontendPacket = PacketQuery.Between(from, address, protocol, port);
         var usesKubeProxy = route.FrontendPacket is not null && await UsesKubeProxyAsync(route);
-        var masqueraded = attempts.FindLast(a => a.Flow.Source.Address == from && route.Frontends.Contains(a.Flow.RequestedAddress))?.Flow.TranslatedSource;
+        var recordedSnatAddress = attempts
+            .FindLast(a => a.Flow.Source.Address == from && route.Frontends.Contains(a.Flow.RequestedAddress))?.Flow.TranslatedSource;
         var versions = timeline.Versions.Where(v => named is null || IsNodePort || v.Service.Addresses.Any(frontend => frontend.Address == named)).ToList();
         foreach (var version in versions.Where(version => version.Period.Overlaps(client.Period)))
-            AddEndpoints(route, version.Service, version.Period.Intersect(client.Period), usesKubeProxy, masqueraded);
+            AddEndpoints(route, version.Service, version.Period.Intersect(client.Period), usesKubeProxy, recordedSnatAddress);
         var absent = Period.Since(versions[0].Period.From).Intersect(client.Period).Except(versions.Select(version => version.Period));
         route.Findings.AddRange(absent.Select(gap => _findings.ServiceMissing(gap, named)));
         return route;
@@ -76,7 +78,7 @@ internal sealed class ServiceRoutePlanner(EvidenceSource source, ConnectionQuery
         _owners.GetValueOrDefault(endpoint.Address) ?? (_owners[endpoint.Address] = source.OwnersOf(endpoint.Address)), endpoint.Period.From);
 
     /// <summary>Adds a leg for each serving endpoint of one version of the Service, and a finding for each period without one.</summary>
-    private void AddEndpoints(ClientRoute route, ServiceRecord service, Period period, bool usesKubeProxy, IpAddress? masqueraded)
+    private void AddEndpoints(ClientRoute route, ServiceRecord service, Period period, bool usesKubeProxy, IpAddress? recordedSnatAddress)
     {
         var isHeadless = service.Addresses.IsEmpty;
         var port = service.Ports.FirstOrDefault(p => p.Protocol == (byte)route.Protocol && NumberOf(p) == route.Port);
@@ -99,8 +101,8 @@ internal sealed class ServiceRoutePlanner(EvidenceSource source, ConnectionQuery
             var isMasqueraded = route.FrontendPacket is not null && service.ExternalPolicy == TrafficPolicy.Cluster
                 && (usesKubeProxy || isExternal && node != route.EntryNode);
             var gateway = source.Nodes.FirstOrDefault(n => n.Name == (route.EntryNode ?? node))?.GatewayOf(route.Source.IsV6);
-            var snatAddress = isMasqueraded ? gateway ?? masqueraded
-                : NodeAddressOf(route) ?? (OwnerOf(endpoint)?.HasAddress(endpoint.Address) == false ? masqueraded : null);
+            var snatAddress = isMasqueraded ? gateway ?? recordedSnatAddress
+                : NodeAddressOf(route) ?? (OwnerOf(endpoint)?.HasAddress(endpoint.Address) == false ? recordedSnatAddress : null);
             var number = isHeadless ? route.Port : endpoint.Port!.Port;
             var packet = PacketQuery.Between(snatAddress ?? route.Source, endpoint.Address, route.Protocol, number == 0 ? null : number);
             route.Legs.Add(new Leg(new ConnectionEnd(node, null, [endpoint.Address], Period.Always), endpoint.Period,

@@ -16,7 +16,7 @@ internal sealed class DiagnosisCommands : ICommandSource, IKubectlCommand
     public async Task<string[]> AddContextAsync(string[] arguments, Func<Task<string>> defaultNamespace)
     {
         var operands = arguments.SkipWhile(word => word.StartsWith('-') || word is "json" or "table").ToArray();
-        // Omit --default-namespace for a fully qualified source: older agents accept such sources, but not the option.
+        // Omit --default-namespace for a fully qualified source: it is not needed, and older agents would reject the option.
         if (operands is not [WhyCommand.Name, ..] || operands is [_, var first, ..] && WhyCommand.IsQualified(first))
             return arguments;
         return await defaultNamespace() is not "default" and var ns ? [.. arguments, WhyCommand.ContextOption, ns] : arguments;

@@ -11,7 +11,10 @@ namespace Fabric.Diagnosis;
 /// <summary><c>fabric why [SRC [DST]]</c>. An address alone is <c>fabric explain ip ADDRESS</c>.</summary>
 internal sealed class WhyCommand(CommonOptions common)
 {
-    public const string Name = "why", ContextOption = "--default-namespace";
+    public const string Name = "why";
+
+    /// <summary>The hidden option in which the kubectl plugin passes the namespace of kubectl's current context.</summary>
+    public const string ContextOption = "--default-namespace";
 
     private static readonly TimeSpan s_defaultRange = TimeSpan.FromHours(1);
 

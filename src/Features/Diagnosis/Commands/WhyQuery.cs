@@ -11,7 +11,7 @@ namespace Fabric.Diagnosis;
 /// </summary>
 internal sealed class WhyQuery
 {
-    // Confirm only the newest verdict changes: a verdict that flaps all night need not be checked a thousand times.
+    // Confirm only the newest verdict changes (flips): a verdict that flaps all night need not be checked a thousand times.
     private const int MaxConfirmed = 5;
 
     private readonly VerdictHistory _verdicts;

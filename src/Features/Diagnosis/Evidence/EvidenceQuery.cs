@@ -11,7 +11,7 @@ public sealed record EvidenceQuery(DateTimeOffset Since, DateTimeOffset? Until)
 {
     public static ImmutableArray<string> Parameters { get; } = ["since", "until", "namespace", "name", "address", "port", "failed"];
 
-    /// <summary>Empty for all.</summary>
+    /// <summary>The namespaces of the pods or the Service; empty for all.</summary>
     public ImmutableArray<string> Namespaces { get; init; } = [];
 
     /// <summary>A Service's name or a domain name. A query without name, address and port selects the cluster's DNS Service.</summary>

@@ -10,6 +10,9 @@ internal static class JournalFaults
 {
     private const int MaxEvents = 2000;
 
+    /// <summary>The key of Open vSwitch's outages. The other keys are node names.</summary>
+    private const string SwitchKey = "";
+
     private static readonly EventCriterion s_events = new EventCriterion.Any(
         new EventCriterion.ManifestName("switch-lost"), new EventCriterion.ManifestName("switch-recovered"),
         new EventCriterion.All(new EventCriterion.ManifestName("cluster-event-observed"),
@@ -22,11 +25,11 @@ internal static class JournalFaults
         {
             switch (Unwrap(e))
             {
-                case NodeEvent.SwitchLost lost when !log.IsOpen(""):
-                    log.Set("", envelope.Hlc.Time, new NodeFault(FaultKind.Switch, envelope.Hlc.Time, $"The agent reports: {lost.Reason}"));
+                case NodeEvent.SwitchLost lost when !log.IsOpen(SwitchKey):
+                    log.Set(SwitchKey, envelope.Hlc.Time, new NodeFault(FaultKind.Switch, envelope.Hlc.Time, $"The agent reports: {lost.Reason}"));
                     break;
                 case NodeEvent.SwitchRecovered:
-                    log.Set("", envelope.Hlc.Time);
+                    log.Set(SwitchKey, envelope.Hlc.Time);
                     break;
                 case MembershipEvent.MemberUnreachable member:
                     log.Set(member.Node.Value, member.Since, new NodeFault(FaultKind.Member, member.Since, member.Reason, member.Node));

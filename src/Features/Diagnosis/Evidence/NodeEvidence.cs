@@ -26,6 +26,7 @@ public sealed record AddressList(ImmutableArray<IpAddress> Addresses);
 
 /// <summary>What happened on a node in a time range, apart from its traffic.</summary>
 /// <param name="LabeledPods">The pods with their latest labels.</param>
+/// <param name="Scans">The listening ports of pods that refused a connection.</param>
 /// <param name="Gaps">Warnings about data that is missing from the result.</param>
 public sealed record NodeEvidence(ImmutableArray<ConnectionEnd> Pods, [property: JsonPropertyName("labels")] ImmutableArray<RecordedPod> LabeledPods,
     ImmutableArray<NodeFault> Faults, ImmutableArray<ObjectChange> Changes, ImmutableArray<ListenerScan> Scans, ImmutableArray<string> Gaps)

@@ -20,6 +20,9 @@ internal static class NodeEvidenceReader
     /// <summary>Attempts and scans from before the range show whether a failure had already begun, and why.</summary>
     private static readonly TimeSpan s_lookBack = OutcomeFindings.MaxGap;
 
+    /// <summary>Stands in for the node's name. Callers put the real name before each warning, which then reads "Node NAME: it …".</summary>
+    private static readonly NodeName s_thisNode = new("it");
+
     public static async Task<PodList> ReadPodsAsync(string journal, EvidenceQuery query, CancellationToken cancellationToken)
     {
         await using var history = await NodeHistory.OpenAsync(journal, cancellationToken);
@@ -70,13 +73,14 @@ internal static class NodeEvidenceReader
         }
     }
 
+    /// <summary>Reads the flow records that show which pods and Services a namespace has had connections with.</summary>
     public static Task<ContactList> ReadContactsAsync(string journal, EvidenceQuery query, CancellationToken cancellationToken)
     {
         var filter = new TrafficFilter { Namespace = query.Namespaces.FirstOrDefault() };
         try
         {
             var trafficQuery = new TrafficQuery(query.Since, query.Until, filter) { Limit = TrafficQuery.MaxLimit };
-            var records = TrafficReader.Read(TrafficFile.PathForJournal(journal), new NodeName("it"), trafficQuery, cancellationToken).Records;
+            var records = TrafficReader.Read(TrafficFile.PathForJournal(journal), s_thisNode, trafficQuery, cancellationToken).Records;
             return Task.FromResult(new ContactList([.. records.Where(record => record.Flow.Source.Kind == TrafficEndKind.Pod && filter.Matches(record))]));
         }
         catch (JournalException)
@@ -121,8 +125,9 @@ internal static class NodeEvidenceReader
     {
         var (flows, truncatedAt) = AttemptReader.Read(path, query.Since - s_lookBack, query.Until ?? DateTimeOffset.MaxValue, query.OnlyFailed,
             flow => query.Addresses.IsEmpty || query.Addresses.Contains(flow.Source.Address), cancellationToken);
+        // A loss is a gap in the recording, not packet loss. With the limit 0, no flows are read.
         var onlyLosses = new TrafficQuery(query.Since, query.Until, TrafficFilter.All) { Limit = 0 };
-        var losses = TrafficReader.Read(path, new NodeName("it"), onlyLosses, cancellationToken).Losses
+        var losses = TrafficReader.Read(path, s_thisNode, onlyLosses, cancellationToken).Losses
             .Select(loss => $"{loss.Description}, last at {Rfc3339TimeConverter.Text(loss.Last)}");
         var truncationNote = truncatedAt is { } at && at > query.Since
             ? $"its connection attempts before {Rfc3339TimeConverter.Text(at)} exceed the query limit: choose a shorter time range"
@@ -134,7 +139,7 @@ internal static class NodeEvidenceReader
     {
         try
         {
-            // A pod is stored again once a minute.
+            // The file stores a running pod again once a minute, so its last entry may be from before the range.
             return [.. TrafficReader.ReadPods(TrafficFile.PathForJournal(journal), query.Since.AddMinutes(-2)).Pods];
         }
         catch (JournalException)

@@ -87,7 +87,7 @@ internal sealed class NameResolver(EvidenceSource source)
     {
         var isPod = name.Kind is EndpointKind.Any or EndpointKind.Pod or EndpointKind.Domain;
         var key = $"{(isPod ? name.Namespace : name.KindPrefix)}/{name.Name}";
-        // In deploy/web, the kind may also be the name of a namespace.
+        // deploy/web may also mean the pod web in a namespace that is named deploy.
         if (!isPod && (name.KindPrefix is null || source.IsLargeCluster && (await source.CurrentPodsAsync(name.KindPrefix)).IsEmpty))
             return null;
         var isHidden = source.Team?.Owns(key) == false;
@@ -139,7 +139,7 @@ internal sealed class NameResolver(EvidenceSource source)
 
     private async Task<ResolvedEndpoint?> FindServiceByIpAsync(IpAddress address, ushort? port)
     {
-        // A node port is also reachable on a node's other NICs, and in its other IP family.
+        // If the port is a node port, an unknown address may be a node's, on another NIC or in another IP family. So ask the nodes for all addresses.
         if (source.OwnerOf(address) is null && port is not null && ToEndpoint(await TimelineAsync(source.Range with { Port = port })) is not null)
             await source.ReadAllAddressesAsync();
         var owner = source.OwnerOf(address);
@@ -203,7 +203,7 @@ internal sealed class NameResolver(EvidenceSource source)
 
     private Task<ServiceTimeline?> TimelineAsync(EndpointName name) => TimelineAsync(source.Range with { Namespaces = [name.Namespace], Name = name.Name });
 
-    /// <summary>Reads a Service's history from the nearest node if that covers the whole range, and otherwise from the node with the longest history.</summary>
+    /// <summary>Reads a Service's history from the local node if that covers the whole range, and otherwise from the node with the longest history.</summary>
     private async Task<ServiceTimeline?> TimelineAsync(EvidenceQuery query)
     {
         var nearest = await source.QueryAsync(source.LocalNode, EvidenceRoutes.Service, query);

@@ -6,7 +6,7 @@ namespace Fabric.Diagnosis;
 /// <summary>Infers a pod's workload from its generated name. Every journal has pod names, including those of deleted pods.</summary>
 internal static partial class PodNames
 {
-    /// <summary>A longer prefix is cut to this length before five random characters are appended.</summary>
+    /// <summary>Kubernetes truncates a generated name's prefix to 58 characters, and then appends five random ones.</summary>
     private const int MaxPrefixLength = 58, SuffixLength = 5;
 
     public static bool BelongsTo(string pod, EndpointKind kind, string workload)

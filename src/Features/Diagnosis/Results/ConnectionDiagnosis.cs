@@ -7,6 +7,7 @@ namespace Fabric.Diagnosis;
 
 /// <summary>Diagnoses why one source does or does not reach one destination.</summary>
 /// <remarks>A route is one client's connections to the destination. It has a leg for each target pod or endpoint.</remarks>
+/// <param name="lookups">The connections to the DNS resolvers.</param>
 internal sealed class ConnectionDiagnosis(EvidenceSource source, RoutePlan plan, List<RoutePlan> lookups)
 {
     private const int MaxLegs = 64;
@@ -91,7 +92,7 @@ internal sealed class ConnectionDiagnosis(EvidenceSource source, RoutePlan plan,
         var domain = plan.Connection.Target.Domain;
         var errors = plan.Attempts.Where(a => domain is not null && $"{a.Flow.Lookup?.Name}.".StartsWith($"{domain}.", StringComparison.Ordinal));
         return Incidents.Of(lookups, source.Range.Since).Where(incident => incident.Attempts > 0 || incident.Cause != Cause.Mtu && domain is not null)
-            // A client that connects meanwhile does not need the lookup.
+            // Without a domain name in the query, ignore a DNS failure during which the client connected: it did not need the lookup.
             .Where(incident => domain is not null || !_successes.Exists(success => PeriodOf(incident).Contains(success.Time, -Attempt.Tolerance)))
             .Select(incident => incident with
             {

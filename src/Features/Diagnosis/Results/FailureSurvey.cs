@@ -10,9 +10,16 @@ namespace Fabric.Diagnosis;
 /// <summary>Lists the failed connections of one pod, workload or Service, a namespace or the cluster, grouped by cause.</summary>
 /// <param name="scope">Describes the scope in messages, as in "connections in the cluster".</param>
 /// <param name="filter">Selects the flows.</param>
+/// <remarks>A route is one client's connections to one destination. Flow records with a <c>Lookup</c> count DNS errors, not connections.</remarks>
 internal sealed class FailureSurvey(EvidenceSource source, string scope, Func<Attempt, bool> filter)
 {
-    private const int MaxConnections = 24, MaxLegs = 8, MaxNodes = 32;
+    /// <summary>The number of connections that are diagnosed. Here a connection is all attempts from one workload to one destination and port.</summary>
+    private const int MaxConnections = 24;
+
+    /// <summary>For each connection, the number of client addresses that are examined, and also the number of client-target pairs.</summary>
+    private const int MaxSamples = 8;
+
+    private const int MaxFaultyNodes = 32;
 
     private readonly NameResolver _names = new(source);
 
@@ -60,7 +67,7 @@ internal sealed class FailureSurvey(EvidenceSource source, string scope, Func<At
         bool IsToNodePort(TrafficFlow flow) =>
             nodePorts.Contains((flow.Protocol, flow.Service?.Port ?? flow.Port)) && flow is not { Service: null, Target.Kind: TrafficEndKind.Pod };
 
-        // An endpoint's node does not see the Service, and a headless one has no address.
+        // Match by endpoint too: the records of an endpoint's node don't name the Service, and a headless Service has no address.
         bool IsToEndpoint(TrafficFlow flow) =>
             flow.Service is null && (endpoints.Contains((flow.Target.Address, flow.Port)) || endpoints.Contains((flow.Target.Address, null)));
 
@@ -88,7 +95,7 @@ internal sealed class FailureSurvey(EvidenceSource source, string scope, Func<At
     /// <param name="nodes">The nodes that run the queried pods.</param>
     private async Task<DiagnosisResult> RunAsync(IEnumerable<NodeName> nodes)
     {
-        // An attempt that never arrived is known only to its client's node, which may be any.
+        // Query all nodes: an attempt that never arrived is known only to its client's node, and the client may run anywhere.
         var records = await source.QueryAsync(source.Nodes.Select(node => node.Name), EvidenceRoutes.Attempts, _ => source.Range with { OnlyFailed = true });
         var failed = Deduplicate([.. Attempt.Extract(records, source.Range)]).Where(filter).ToList();
         var notes = records.SelectMany(node => node.Value.Gaps, (node, gap) => (node.Key.Value, gap)).GroupBy(p => p.gap, p => p.Value)
@@ -99,12 +106,12 @@ internal sealed class FailureSurvey(EvidenceSource source, string scope, Func<At
             .OrderByDescending(group => group.Where(attempt => !attempt.IsSuccess).Sum(attempt => attempt.Count)).ToList();
         if (candidates.Count > MaxConnections)
         {
-            notes.Add($"this report omits {DiagnosisText.Count(candidates.Count - MaxConnections, "smaller connection")} of this kind: "
-                + "fabric observe --failed lists all.");
+            notes.Add($"Of {candidates.Count} connections, only the {MaxConnections} with the most failed attempts were diagnosed: "
+                + "fabric observe --failed lists all failures.");
         }
         var plans = new List<RoutePlan>();
         foreach (var group in candidates.Take(MaxConnections))
-            plans.Add(await new RoutePlanner(source, MaxLegs).PlanAsync(await ConnectionOfAsync([.. group])));
+            plans.Add(await new RoutePlanner(source, MaxSamples).PlanAsync(await ConnectionOfAsync([.. group])));
         if (plans.Count > 0)
             notes.AddRange(await Investigation.RunAsync(source, plans));
         foreach (var route in plans.SelectMany(plan => plan.Routes))
@@ -138,9 +145,9 @@ internal sealed class FailureSurvey(EvidenceSource source, string scope, Func<At
     private async Task<IEnumerable<Attempt>> FindAtRiskAsync(IEnumerable<NodeName> nodes, Dictionary<NodeName, NodeAttempts> records, List<string> notes)
     {
         var faulty = nodes.Distinct().Where(node => records.GetValueOrDefault(node)?.HasFaults == true).ToList();
-        if (faulty.Count > MaxNodes)
-            notes.Add($"{faulty.Count} nodes have recorded faults, and {MaxNodes} of them were examined.");
-        var evidence = await source.QueryAsync(faulty.Take(MaxNodes), EvidenceRoutes.Node, _ => source.Range);
+        if (faulty.Count > MaxFaultyNodes)
+            notes.Add($"{faulty.Count} nodes have recorded faults, and {MaxFaultyNodes} of them were examined.");
+        var evidence = await source.QueryAsync(faulty.Take(MaxFaultyNodes), EvidenceRoutes.Node, _ => source.Range);
         return Attempt.Extract(await source.QueryAsync(evidence.Keys, EvidenceRoutes.Attempts, _ => source.Range), source.Range)
             .Where(a => a.IsSuccess && filter(a)
                 && evidence[a.Node].Faults.Any(fault => fault.Peer is null || fault.Peer == a.Flow.Source.Node || fault.Peer == a.Flow.Target.Node));
@@ -149,7 +156,7 @@ internal sealed class FailureSurvey(EvidenceSource source, string scope, Func<At
     private async Task<ConnectionQuery> ConnectionOfAsync(List<Attempt> attempts)
     {
         var (last, clients) = (attempts[^1], new List<ConnectionEnd>());
-        foreach (var group in attempts.GroupBy(attempt => attempt.Flow.Source.Address).OrderByDescending(group => group.Max(a => a.Time)).Take(MaxLegs))
+        foreach (var group in attempts.GroupBy(attempt => attempt.Flow.Source.Address).OrderByDescending(group => group.Max(a => a.Time)).Take(MaxSamples))
         {
             var owners = (await _names.ResolveAddressAsync(group.Key)).Instances;
             clients.AddRange(owners.Where(end => owners.Length == 1 || group.Any(attempt => end.Period.Contains(attempt.Time, Attempt.Tolerance))));
@@ -166,7 +173,8 @@ internal sealed class FailureSurvey(EvidenceSource source, string scope, Func<At
         return incidents.Where(incident => incident.To is null).ToList() switch
         {
             [var only] => (DiagnosisStatus.Fails, $"Connections {scope} fail {only.PeriodText}: {only.Reason}."),
-            [var largest, ..] all => (DiagnosisStatus.Fails, $"Connections {scope} fail for {all.Count} reasons. The largest: {largest.Reason}."),
+            [var worst, ..] all =>
+                (DiagnosisStatus.Fails, $"Connections {scope} fail for {all.Count} reasons. The one with the most failed attempts: {worst.Reason}."),
             _ when !incidents.IsEmpty =>
                 (healthy, $"No connection {scope} is known to fail now, after {DiagnosisText.Count(incidents.Length, "incident")} {since}."),
             _ when hasFailures =>

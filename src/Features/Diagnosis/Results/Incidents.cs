@@ -56,7 +56,8 @@ internal static class Incidents
     }
 
     /// <summary>
-    /// Whether the incident lies between a minute's first and last failure. Only those have timestamps, so adjacent incidents count its attempts.
+    /// Whether the incident lies between a minute's first and last failure. Only those two have timestamps, so the attempts during this incident are
+    /// counted with the incidents before and after it.
     /// </summary>
     private static bool LiesBetweenFailures(List<RouteFinding> parts, Period period) => parts.Exists(part => !part.Finding.IsMomentary
         && part.Route.Attempts.Exists(p => p.Attempt is { IsSuccess: false, Count: > 1 } a && a.PreviousTime < period.From && a.Time > period.To));

@@ -9,6 +9,7 @@ using Fabric.Messages;
 namespace Fabric.Diagnosis;
 
 /// <summary>Reads pods, connection attempts, faults and Services for <c>fabric why</c> from agents and the history server, via one admin socket.</summary>
+/// <param name="departed">Deleted nodes, and the former installations of reinstalled ones.</param>
 /// <param name="localJournals">Journals that need not be fetched.</param>
 internal sealed class AgentEvidence(AgentClient agent, ClusterHistory history, IEnumerable<KnownNode> departed,
     IReadOnlyDictionary<NodeName, string> localJournals, EvidenceQuery range, CancellationToken cancellationToken)

@@ -40,10 +40,12 @@ internal sealed record KnownNode(NodeName Name, ImmutableArray<IpAddress> Addres
 /// <param name="now">The time of the newest evidence.</param>
 internal abstract class EvidenceSource(ImmutableArray<KnownNode> nodes, EvidenceQuery range, DateTimeOffset now, CancellationToken cancellationToken)
 {
-    /// <summary>Up to this number of nodes, a pod name is looked up on all, which also finds the pods that a scale-down has removed.</summary>
+    /// <summary>In a cluster of up to this size, a pod name is looked up on every node, which also finds pods that a scale-down has removed.</summary>
     private const int MaxNodesSearched = 32;
 
     private readonly ConcurrentDictionary<(NodeName Node, string Request), Task> _responses = [];
+
+    // Both hold reasons. A missing node's evidence is incomplete. A failed node is missing too, and is not queried again.
     private readonly ConcurrentDictionary<NodeName, string> _missing = [], _failed = [];
     private readonly ConcurrentDictionary<NodeName, DateTimeOffset> _evidenceEnds = [];
     private TeamEvidence? _team;
@@ -117,7 +119,7 @@ internal abstract class EvidenceSource(ImmutableArray<KnownNode> nodes, Evidence
         _team = new TeamEvidence(team, new TeamPeers([.. responses.SelectMany(response => response?.Records ?? []).Where(flows.Includes)]));
     }
 
-    /// <summary>Asks every node for its addresses. Until then, only those of the underlay are sure to be known.</summary>
+    /// <summary>Asks every node for all its addresses. Without this call, a node may be known only by its underlay addresses.</summary>
     public async Task ReadAllAddressesAsync()
     {
         var responses = await QueryAsync(nodes.Select(node => node.Name), EvidenceRoutes.Addresses, _ => range);
@@ -179,7 +181,7 @@ internal abstract class EvidenceSource(ImmutableArray<KnownNode> nodes, Evidence
 
     protected abstract Task<string> FindJournalAsync(NodeName node);
 
-    /// <param name="isMember">Whether its pods may still run, so that the time after the end counts as missing.</param>
+    /// <param name="isMember">Whether the node is still in the cluster. Its pods may then still run, so its later evidence counts as missing.</param>
     protected void SetEvidenceEnd(NodeName node, DateTimeOffset end, bool isMember)
     {
         _evidenceEnds[node] = end;

@@ -3,15 +3,19 @@ using Fabric.CommandLine.Sources;
 
 namespace Fabric.Diagnosis;
 
-/// <summary>Merges an archived node's evidence across reinstallations and gaps.</summary>
-/// <param name="leftAt">When the node last left the cluster; null if it has not. Its journal does not say that its pods ended then.</param>
+/// <summary>Merges an archived node's evidence for <c>fabric why</c> across reinstallations and gaps.</summary>
+/// <param name="node">Its files, restored from the archive: one journal for each unbroken period of its history.</param>
+/// <param name="leftAt">
+/// When the node last left the cluster; null if it has not. Its journal just stops, so the pods and faults that are still open in it are ended at this time.
+/// </param>
 /// <param name="isDeleted">Whether the node has not rejoined.</param>
 internal sealed class RestoredEvidence(RestoredNode node, DateTimeOffset? leftAt, bool isDeleted)
 {
     public async Task<T> ReadAsync<T>(EvidenceRoute<T> route, EvidenceQuery query, CancellationToken cancellationToken)
     {
         var result = await route.ReadAsync(node.Journal, query, cancellationToken);
-        // Flow records are in one file already, and other nodes have the Services.
+        // Only pods, faults and DNS answers are merged. The flow records of all periods are in one file beside the newest journal, and the earlier
+        // history of a Service can be read from other nodes.
         if (result is not (PodList or NodeEvidence or ResolvedName))
             return result;
         // The queried time range may end before the node rejoined.

@@ -9,6 +9,7 @@ namespace Fabric.Diagnosis;
 /// <summary>
 /// Filters the input of <c>fabric why</c> for a namespace-scoped user (a team). The analysis gets only this, so its output can't reveal anything else.
 /// </summary>
+/// <param name="contacts">The pods and Services of other namespaces that the team may see, because it had connections with them.</param>
 internal sealed class TeamEvidence(TeamScope team, TeamPeers contacts)
 {
     private readonly TeamFlows _flows = new(team);

@@ -8,7 +8,7 @@ namespace Fabric.Diagnosis;
 /// </summary>
 /// <remarks>
 /// A route that crosses the namespace boundary is shown only if it has a recorded attempt. Otherwise a team could probe other namespaces' rules,
-/// because any address may forward to one of their Services.
+/// because any address may forward to one of their Services. A leg is a route's branch to one target pod or endpoint.
 /// </remarks>
 internal sealed class TeamRouteFilter(EvidenceSource source, TeamScope team, TeamPeers contacts)
 {
