@@ -6,12 +6,17 @@ using Fabric.Policy;
 namespace Fabric.DomainNames;
 
 /// <summary>Builds the conjunctive flows that add the addresses from a pod's DNS answers to its domain rules (<see cref="DomainClauses"/>).</summary>
-/// <remarks>Expired answers still match open connections, so these survive conntrack loss and a change to another rule for their domain.</remarks>
+/// <remarks>
+/// An expired answer allows no new connections, but its flows still match open ones. So those survive the loss of their conntrack entries, and the
+/// replacement of their rule by another that allows the same domain.
+/// </remarks>
 /// <param name="sources">The pod's addresses.</param>
 /// <param name="clausesOf">The clauses of the pod's answers with this address and status.</param>
 public sealed class AddressFlows(ImmutableArray<IpAddress> sources, Func<IpAddress, DnsAnswerStatus, IEnumerable<DomainClause>> clausesOf)
 {
+    /// <summary>A rule's conjunction has a clause each for the pod, the peer and the port. The port's is the last of the three.</summary>
     private const int PortClause = 3;
+
     private const ushort Syn = 2;
 
     private static readonly Match s_any = Match.Any.CtState(CtStates.Trk, CtStates.Inv), s_new = Match.Any.CtState(CtStates.Trk | CtStates.New, CtStates.Inv),
@@ -41,7 +46,7 @@ public sealed class AddressFlows(ImmutableArray<IpAddress> sources, Func<IpAddre
         from part in EndpointParts(source, endpoint, clause, balancer.Endpoints.Contains(endpoint) ? status : null)
         select part);
 
-    /// <summary>Reads a match that <see cref="ForAddress"/> has made; null for any other.</summary>
+    /// <summary>Parses a match that <see cref="ForAddress"/> has made; null for any other. <c>IsValid</c> is false for an expired answer.</summary>
     public static (IpAddress Source, IpAddress Target, bool IsValid)? ParseMatch(Match match)
     {
         if (match.Find(OxmField.CtNwProto) is not null)
@@ -62,7 +67,7 @@ public sealed class AddressFlows(ImmutableArray<IpAddress> sources, Func<IpAddre
     /// The matches for one endpoint. Its target port may differ from the rule's, so it is added to the conjunction's port clause too. That needs a
     /// separate match, because one flow can't be in two clauses.
     /// </summary>
-    /// <param name="status">Null for a former endpoint.</param>
+    /// <param name="status">Null for a former endpoint, which keeps only its established connections.</param>
     private static IEnumerable<FlowPart> EndpointParts(IpAddress source, PolicyPeer endpoint, DomainClause clause, DnsAnswerStatus? status)
     {
         var (target, port) = (endpoint.Block.Network, endpoint.Port!.Value);

@@ -8,6 +8,8 @@ internal sealed class JournalRestore(string path) : IDisposable
 {
     private readonly JournalBuilder _builder = new(path);
     private JournalPosition? _end;
+
+    /// <summary>The journal position up to which the restored file has no events.</summary>
     private long _droppedThrough = long.MaxValue;
 
     /// <param name="key">The record's key without the file name prefix. Record kinds from later versions are ignored.</param>

@@ -35,6 +35,7 @@ public sealed class RangeRestore(ISegmentSource source, HistoryRange range)
             var chosen = Reserve(all);
             if (chosen.Count < all.Length)
                 gaps.Add($"its history before {Text(all[^(chosen.Count + 1)].Id.To)} exceeds the query limit of {MaxBytes >> 20} MiB: narrow the time range");
+            // Series is when the node's unbroken sequence of segments began, so a later first segment means that earlier ones are gone.
             else if (all is [{ Id: var first }, ..] && first.From > range.Since && first.From > first.Series)
                 gaps.Add($"its history before {Text(first.From)} is no longer kept");
             using var restore = new NodeRestore(Path.Combine(folder, $"{attempt}"), range.OnlyFile is { } file ? new HashSet<string> { file } : NodeRestore.AllFiles);

@@ -10,10 +10,10 @@ public static partial class IndexTerms
     /// <summary>Terminates a term in the index.</summary>
     public const char Terminator = '=';
 
-    /// <summary>Kubernetes cuts a workload's name to this length when it generates a pod's.</summary>
+    /// <summary>Kubernetes truncates a workload's name to this length when it generates a pod name from it.</summary>
     private const int MaxNameLength = 58;
 
-    /// <summary>A pod's term, and the prefix for all pods whose names begin with this one.</summary>
+    /// <summary>A pod's term. As a search prefix, it finds all pods whose names begin with this name.</summary>
     public static string OfPod(string ns, string name) => $"pods/{Escape(ns)}/{Escape(name)}";
 
     public static string OfAddress(IpAddress address) => $"addresses/{Escape($"{address}")}";

@@ -33,6 +33,7 @@ public sealed class SegmentWriter : IDisposable
 
     public Segment Finish(SegmentHeader header)
     {
+        // An empty key ends the records.
         _records.Write("");
         _records.Dispose();
         var json = JsonSerializer.SerializeToUtf8Bytes(header, ArchiveJson.Default.SegmentHeader);

@@ -16,6 +16,7 @@ namespace Fabric.Archive;
 /// </summary>
 internal sealed class HistoryGateway : IAgentGateway
 {
+    /// <returns>The exit code; null to fall back to kubectl exec.</returns>
     public async Task<int?> RunAsync(PluginCommand command)
     {
         using var interrupt = new CancellationTokenSource();
@@ -122,7 +123,7 @@ internal sealed class HistoryGateway : IAgentGateway
         }
         catch (CommandException e) when (e.ExitCode == ExitCode.Failure)
         {
-            // The original exit code would be mistaken for a diagnosed connection failure.
+            // For fabric why, ExitCode.Failure means that the diagnosed connection fails, so a failed request must not exit with it.
             throw new CommandException(ExitCode.Unreachable, e.Message, e);
         }
         finally

@@ -13,7 +13,8 @@ namespace Fabric.DomainNames.Agent;
 
 /// <summary>Intercepts the pods' DNS answers, and releases each one after the flows for its addresses are installed. Lives on the event loop.</summary>
 /// <remarks>
-/// The bridge holds answers only while this loop renews a lease flow. So DNS keeps working if the agent dies or hangs (docs/decisions/0040).
+/// The bridge diverts answers to the agent only while a short-lived flow, the lease, exists, and this loop keeps renewing it. So DNS keeps working if the
+/// agent dies or hangs (docs/decisions/0040).
 /// </remarks>
 internal sealed class DnsInterceptor(DnsOptions options, DnsConnector connect, AnswerLearner learner, DnsRecorder recorder, TrustedResolvers resolvers,
     ConnectionScanner scanner, NodeProjection projection, TimeProvider time, ILogger<DnsInterceptor> log) : IAgentPart, IAddStep

@@ -31,7 +31,7 @@ internal sealed class LossMonitor(Action<uint, DnsLoss, long> onLoss, TimeProvid
             var meters = await channel.ReadMetersAsync(cancellationToken);
             await Task.Delay(s_maxTransitTime, time, cancellationToken);
             await channel.DrainAsync(cancellationToken);
-            // A port without a meter may get a new one, which counts from zero.
+            // For a port that has no meter now, offset the packets received so far, because its next meter will count from zero.
             var current = before.ToDictionary(port => port.Key, port => new Losses(0, -port.Value));
             foreach (var meter in meters)
             {
@@ -46,7 +46,7 @@ internal sealed class LossMonitor(Action<uint, DnsLoss, long> onLoss, TimeProvid
         }
     }
 
-    /// <param name="inTransit">The packets that arrived after the meter was read. It may have counted them.</param>
+    /// <param name="inTransit">The packets that arrived during this measurement. The meter's count may or may not include them.</param>
     private Losses Report(uint port, Losses previous, Losses upperBound, long inTransit)
     {
         var current = upperBound with { InQueues = Math.Clamp(previous.InQueues, upperBound.InQueues - inTransit, upperBound.InQueues) };

@@ -9,6 +9,10 @@ using static Fabric.Datapath.Pipeline.PipelineSteps;
 namespace Fabric.DomainNames.Agent;
 
 /// <summary>The flows and meters that bring DNS answers to the agent. docs/ovs-pipeline.md explains them.</summary>
+/// <remarks>
+/// A held answer goes only to the agent, which delivers it once its addresses are allowed. Other answers go to the pod, with a copy to the agent. The agent
+/// also gets copies of denied packets, and resends those that hit a stale cached drop.
+/// </remarks>
 internal static class DnsFlows
 {
     /// <summary>

@@ -9,6 +9,7 @@ internal static class DnsPriority
 {
     public static class EgressDenied
     {
+        /// <summary>Copies a denied packet to the agent, which resends it if a DNS answer allows it by now.</summary>
         public const ushort Copy = 100;
     }
 
@@ -32,6 +33,7 @@ internal static class DnsPriority
         /// <summary>Outputs non-first fragments directly, unless they are from a trusted resolver.</summary>
         public const ushort Fragment = 150;
 
+        /// <summary>Sends an answer to the pod, and a copy to the agent.</summary>
         public const ushort Copy = 100;
     }
 

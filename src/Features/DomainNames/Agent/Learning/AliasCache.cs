@@ -48,7 +48,8 @@ internal sealed class AliasCache(int maxTargets, Func<string, bool> isAllowed)
             return derived;
         var seen = answer.Names.ToHashSet(StringComparer.Ordinal);
         Extend(answer, derived, seen, now);
-        // Many names may share the rest of the chain. They matter only if they allow an address that this answer does not.
+        // Other cached names may point into the middle of this CNAME chain, and can be many. Keep only those that a rule allows, and only if no rule
+        // allows this answer already.
         for (var index = 0; index < answer.Aliases.Length && !answer.Names.Any(isAllowed); index++)
         {
             var viaAlias = new List<DnsAnswer>();

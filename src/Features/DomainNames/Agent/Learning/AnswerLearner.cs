@@ -18,7 +18,7 @@ internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Fu
     /// <summary>Pods are served round-robin, so one pod's flood delays the others by this many packets at most.</summary>
     private const int PacketsPerBatch = 16;
 
-    private const int ExpiriesPerBatch = 64, MaxUnread = 1024, MaxDerived = 4096;
+    private const int ExpiriesPerBatch = 64, MaxQueuedPerPod = 1024, MaxDerivedAnswers = 4096;
 
     /// <summary>The TTL that is assumed for an answer that the agent has missed, or that a crash has kept from the journal.</summary>
     private const int UnknownTtlSeconds = 600;
@@ -60,7 +60,7 @@ internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Fu
         foreach (var (attachment, pod) in recorded.Pods)
         {
             var table = _pods[attachment].Answers;
-            // Until conntrack has been listed, any old answer may have a connection.
+            // Remove no expired answer for a while: until conntrack has been listed, any of them may still have a connection.
             table.RetainUntil = now + TimeSpan.FromSeconds(UnknownTtlSeconds);
             foreach (var answer in pod.All.OrderBy(answer => answer.At))
             {
@@ -74,7 +74,7 @@ internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Fu
         _isRestoring = false;
     }
 
-    /// <param name="programmed">The policies whose flows are confirmed on the bridge. Their clauses are kept until the latest policies are confirmed.</param>
+    /// <param name="programmed">The policies whose flows are confirmed on the bridge. Their rules also apply until the latest ones are confirmed.</param>
     public void Update(NodeState latest, PolicyState programmed, DateTimeOffset now)
     {
         if (!ReferenceEquals(latest.Policies, _evaluator.State))
@@ -146,7 +146,7 @@ internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Fu
     public void Receive(ReceivedPacket received)
     {
         var pod = _byPort.GetValueOrDefault(FieldValue(received.Packet, IsDenied(received.Packet) ? OxmField.InPort : RegisterLayout.OutPort.Field));
-        if (pod?.PacketQueue.Count < MaxUnread)
+        if (pod?.PacketQueue.Count < MaxQueuedPerPod)
         {
             pod.PacketQueue.Enqueue(received);
             return;
@@ -188,6 +188,7 @@ internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Fu
 
     private static bool HaveSameRules(PolicyState one, PolicyState other) => ReferenceEquals(one.Rules, other.Rules) && ReferenceEquals(one.Pods, other.Pods);
 
+    /// <summary>Whether the packet is a copy of one that the pod's egress policies denied, rather than a DNS answer.</summary>
     private static bool IsDenied(PacketIn packet) => packet.Table == (byte)PolicyLayout.EgressDeniedTable;
 
     private static bool IsSet(PacketIn packet, Subfield bit) => (FieldValue(packet, bit.Field) >> bit.Offset & 1) != 0;
@@ -228,27 +229,27 @@ internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Fu
         if (IpPacket.Read(received.Frame) is not { } packet)
             return;
 
-        var isValid = isTrusted(packet.Source);
+        var isFromTrusted = isTrusted(packet.Source);
         // Untrusted answers allow nothing. They are kept only to explain denials, so a pod without domain name rules needs none.
-        if (!isValid && pod.Answers.Clauses.All.IsEmpty)
+        if (!isFromTrusted && pod.Answers.Clauses.All.IsEmpty)
             return;
 
         foreach (var message in pod.Reader.Read(packet, now))
         {
             var response = DnsResponse.Read(message);
-            _ = response is null ? Statistics.Malformed++ : isValid ? Statistics.Trusted++ : Statistics.Untrusted++;
+            _ = response is null ? Statistics.Malformed++ : isFromTrusted ? Statistics.Trusted++ : Statistics.Untrusted++;
             if (response is null)
                 continue;
             foreach (var client in (pod.Watched?.Addresses ?? []).Where(address => address.IsV6 == packet.Source.IsV6).Take(1))
                 Failures.Add(new ConnectionTuple(client, packet.Source, packet.Protocol, DnsLayout.DnsPort), response.Name, response.Error, now);
-            var answers = AnswersIn(response, packet.Source, isValid ? DnsAnswerStatus.Valid : DnsAnswerStatus.Untrusted, now).ToList();
-            if (isValid)
+            var answers = AnswersIn(response, packet.Source, isFromTrusted ? DnsAnswerStatus.Valid : DnsAnswerStatus.Untrusted, now).ToList();
+            if (isFromTrusted)
                 answers.AddRange(FollowAliases(pod, response, answers, now));
             foreach (var answer in answers)
             {
                 if (pod.Answers.Add(answer))
                     pod.Budget.Spend(elapsed);
-                if (!isValid && pod.Answers.Clauses.Matches(answer))
+                if (!isFromTrusted && pod.Answers.Clauses.Matches(answer))
                     Statistics.LastUntrusted = (now, pod.Pod, packet.Source);
             }
         }
@@ -260,7 +261,7 @@ internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Fu
         foreach (var part in response.Targets.Prepend(response))
         {
             var aliasTtl = part.Links.IsEmpty ? 0 : part.Links.Max(link => link.TtlSeconds);
-            // Rules see a Service's endpoints, and never its ClusterIP.
+            // Skip ClusterIPs: policy rules see a Service's endpoints, and never its ClusterIP.
             foreach (var (address, ttl) in part.Addresses.Where(a => a.Address.Bits != 0 && !services.Any(cidr => cidr.Contains(a.Address))))
             {
                 yield return new DnsAnswer(part.Name, part.Aliases, address, resolver, now, ttl, ExpiryOf(ttl, now), status)
@@ -280,9 +281,9 @@ internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Fu
             if (pod.Aliases.Add(link.Name, link.Target, ExpiryOf(link.TtlSeconds, now), now))
                 targets.Add(link.Target);
         }
-        // The pod may have resolved a target before, for which this response has no address.
+        // For a new alias whose target has no address in this response, use the pod's earlier answers for that target.
         targets.ExceptWith(answers.SelectMany(answer => answer.Names));
-        return [.. answers.Concat(pod.Answers.Find(targets)).SelectMany(answer => pod.Aliases.Derive(answer, now)).Take(MaxDerived)];
+        return [.. answers.Concat(pod.Answers.Find(targets)).SelectMany(answer => pod.Aliases.Derive(answer, now)).Take(MaxDerivedAnswers)];
     }
 
     /// <summary>Delivers a held packet to the pod. A packet that was only copied to the agent has already been delivered.</summary>

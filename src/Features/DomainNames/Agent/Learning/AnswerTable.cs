@@ -6,13 +6,15 @@ namespace Fabric.DomainNames.Agent;
 /// <remarks>
 /// At a limit, the least recently answered entry of the lowest rank is evicted. So lookups that no rule matches never evict an allowed address.
 /// </remarks>
-/// <param name="changed">Gets each change that the journal and the flows need. Most renewals are reported only when the reported answer expires.</param>
+/// <param name="changed">
+/// Receives each change that the journal and the flows need. A renewal that only extends an answer is reported later, at the previously reported expiry.
+/// </param>
 internal sealed class AnswerTable(int maxNames, int maxAddresses, Action<DnsAnswer, AnswerChange> changed)
 {
     /// <summary>The number of expired answers that keep their flows without a known connection, because conntrack may have lost an idle one.</summary>
     public const int MaxUnconfirmed = 256;
 
-    /// <summary>An answer is kept for this long after its expiry and its last connection. It explains denials.</summary>
+    /// <summary>An answer is kept for this long after its expiry and its last connection, so that a later denial can be explained by it.</summary>
     public static readonly TimeSpan ExpiredRetention = TimeSpan.FromDays(1);
 
     private readonly Dictionary<DnsAnswerKey, Entry> _entries = [];

@@ -9,7 +9,7 @@ public sealed record LookupFailure(ConnectionTuple Query, FailedLookup Lookup, D
 /// <summary>Collects the lookups that failed for the application. Lives on the event loop.</summary>
 /// <remarks>
 /// A pod tries a name with each of its search domains, and most of these get NXDOMAIN. So an error counts only if no name with the same first label
-/// succeeds soon after it, and then under the shortest of the names.
+/// succeeds soon after it. It is then reported under the shortest of the names that were tried.
 /// </remarks>
 public sealed class LookupFailures
 {

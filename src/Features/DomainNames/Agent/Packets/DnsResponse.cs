@@ -56,7 +56,7 @@ internal sealed record DnsResponse(string Name, ImmutableArray<string> Aliases, 
             ReturnCode.Refused => FailedLookup.Refused,
             _ => null,
         };
-        // Programs expect other lookups to fail, such as reverse ones.
+        // Only errors of address lookups are reported. Programs expect others to fail, such as reverse lookups.
         return question.RecordType is RecordType.A or RecordType.Aaaa && TextOf(question.Name) is var name && IsName(name)
             ? new DnsResponse(name, [], []) { Error = error }
             : s_none;

@@ -12,7 +12,7 @@ internal sealed class MessageReader
     private const int UdpBytes = 8, TcpBytes = 20;
     private const byte Fin = 1, Syn = 2, Rst = 4;
 
-    /// <summary>How long fragments wait for reassembly. A sender reuses the identification of IPv4 fragments.</summary>
+    /// <summary>How long fragments wait for reassembly. After that, the sender may have reused their identification for another datagram.</summary>
     private static readonly TimeSpan s_fragmentTimeout = TimeSpan.FromSeconds(5);
 
     private readonly OrderedDictionary<Key, PendingMessage> _pending = [];
@@ -71,7 +71,7 @@ internal sealed class MessageReader
 
     private static ushort U16(ReadOnlySpan<byte> bytes, int at) => BinaryPrimitives.ReadUInt16BigEndian(bytes[at..]);
 
-    /// <param name="Id">The pod's port of a stream, or a datagram's identification.</param>
+    /// <param name="Id">For a TCP stream the pod's port; for a fragmented datagram its IP identification.</param>
     private readonly record struct Key(IpAddress Source, uint Id, bool IsStream);
 
     private abstract record PendingMessage

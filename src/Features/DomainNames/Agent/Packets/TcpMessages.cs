@@ -4,8 +4,8 @@ namespace Fabric.DomainNames.Agent;
 
 /// <summary>Extracts the DNS messages that a resolver sends over TCP, even after a gap: bytes that the pod received but the agent missed.</summary>
 /// <remarks>
-/// Each message has a two-byte length prefix (RFC 1035, 4.2.2). Missed bytes are never retransmitted, so reading resumes at the next segment that
-/// begins like a response. The gap stays open meanwhile, because it may be an ordinary loss.
+/// Each message has a two-byte length prefix (RFC 1035, 4.2.2). Bytes that the pod has received are never retransmitted, so reading resumes at the next
+/// segment that begins like a response. The gap can still be filled later, because it may be an ordinary loss that TCP repairs.
 /// </remarks>
 /// <param name="first">The sequence number of the first byte; null if the handshake was missed.</param>
 internal sealed class TcpMessages(uint? first)
