@@ -19,6 +19,9 @@ public sealed class StoreRecoveryTests(SqliteRecoveryLab sqlite, EtcdLab etcd, K
     public Task An_etcd_without_its_data_is_refilled() => MustSurviveAsync(etcd, () => etcd.Etcd.StartAnew());
 
     [SkippableFact]
+    public Task An_etcd_with_a_new_cluster_id_is_refilled() => MustSurviveAsync(etcd, () => etcd.Etcd.StartAnew(token: "restored"));
+
+    [SkippableFact]
     public Task Deleted_etcd_keys_are_rebuilt() => MustSurviveAsync(etcd, () => etcd.Etcd.Ctl("del", "--prefix", "/fabric/"));
 
     [SkippableFact]

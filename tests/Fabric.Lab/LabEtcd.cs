@@ -16,6 +16,7 @@ public sealed class LabEtcd : IDisposable
     private readonly LabEtcdOptions _options;
     private readonly ReservedPort[] _ports;
     private readonly IDisposable _cleanup;
+    private string _token = "etcd-cluster";
 
     private LabEtcd(LabEtcdOptions options, LabNamespace? network, ReservedPort[] ports)
     {
@@ -78,8 +79,10 @@ public sealed class LabEtcd : IDisposable
     }
 
     /// <summary>Kills all members and deletes what they hold: the same cluster starts again with nothing in it.</summary>
-    public void StartAnew()
+    /// <param name="token">Another <c>--initial-cluster-token</c>, which gives the cluster a new id.</param>
+    public void StartAnew(string? token = null)
     {
+        _token = token ?? _token;
         foreach (var member in _members)
         {
             Kill(member.Index);
@@ -140,6 +143,7 @@ public sealed class LabEtcd : IDisposable
             "--listen-client-urls", client, "--advertise-client-urls", client,
             "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
             "--initial-cluster", string.Join(',', _members.Select(m => $"{m.Name}=http://{m.Address}:{m.PeerPort}")),
+            "--initial-cluster-token", _token,
             // A process's end loses nothing of what was written, and a disk that others keep busy would stop all members at once.
             "--unsafe-no-fsync", "--heartbeat-interval", "50", "--election-timeout", "500", .. _options.Arguments,
         ];

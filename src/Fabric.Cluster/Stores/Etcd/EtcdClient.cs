@@ -21,6 +21,10 @@ internal sealed class EtcdClient : IDisposable
     private readonly HttpMessageHandler _http;
     private readonly Dictionary<EtcdEndpoint, GrpcChannel> _channels = [];
     private readonly EtcdLogin _login;
+
+    /// <summary>The members that have answered with another cluster id since the last answer of the known cluster.</summary>
+    private readonly Dictionary<EtcdEndpoint, ulong> _otherClusterIds = [];
+
     private int _current;
     private ulong _clusterId;
     private long _revision;
@@ -43,7 +47,7 @@ internal sealed class EtcdClient : IDisposable
     /// <summary>Called when a member has failed, because other requests that are open to it may be dead too.</summary>
     public Action<EtcdEndpoint>? MemberFailed { get; set; }
 
-    /// <summary>Called when etcd's revision has decreased, because it was restored from a backup or recreated.</summary>
+    /// <summary>Called when etcd's revision has decreased or its cluster id has changed, because it was restored from a backup or recreated.</summary>
     public Action<string>? RolledBack { get; set; }
 
     public Task<RangeResponse> RangeAsync(RangeRequest range, CancellationToken cancellationToken) => CallAsync(
@@ -237,9 +241,10 @@ internal sealed class EtcdClient : IDisposable
             _clusterId = header.ClusterId;
         if (header.ClusterId != _clusterId)
         {
-            throw new EtcdException(endpoint, $"it belongs to etcd cluster {header.ClusterId:x}, but the member asked before belongs to {_clusterId:x}: "
-                + "--cluster-store must name the members of one cluster", EtcdFault.Member, isKnownNotApplied: false);
+            SwitchCluster(endpoint, header);
+            return;
         }
+        _otherClusterIds.Clear();
         // Whichever member answers, a later request sees the same or a later revision, unless etcd has lost some.
         if (header.Revision < knownRevision)
         {
@@ -250,6 +255,24 @@ internal sealed class EtcdClient : IDisposable
         {
             _revision = header.Revision;
         }
+    }
+
+    /// <summary>Follows a restore that gave etcd a new cluster id, as another <c>--initial-cluster-token</c> or other peer URLs do.</summary>
+    /// <remarks>A majority of the members must have that id. One member that was reset alone would otherwise split the agents between two stores.</remarks>
+    /// <exception cref="EtcdException">No majority has answered with that id yet.</exception>
+    private void SwitchCluster(EtcdEndpoint endpoint, ResponseHeader header)
+    {
+        _otherClusterIds[endpoint] = header.ClusterId;
+        if (_otherClusterIds.Values.Count(id => id == header.ClusterId) <= MemberCount / 2)
+        {
+            throw new EtcdException(endpoint, $"it belongs to etcd cluster {header.ClusterId:x}, but the member asked before belongs to {_clusterId:x}: "
+                + "--cluster-store must name the members of one cluster; after a restore, start a majority of them",
+                EtcdFault.Member, isKnownNotApplied: false);
+        }
+        var formerId = _clusterId;
+        (_clusterId, _revision) = (header.ClusterId, header.Revision);
+        _otherClusterIds.Clear();
+        RolledBack?.Invoke($"etcd {endpoint}: its cluster id changed from {formerId:x} to {_clusterId:x}: was it restored from a backup?");
     }
 
     private CancellationTokenSource WithTimeout(TimeSpan limit, CancellationToken token, out CancellationTokenSource timer)

@@ -140,6 +140,21 @@ public sealed class EtcdMembersTests : IDisposable
         Assert.Contains("restored from a backup", failure.Message);
     }
 
+    [SkippableTheory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public async Task A_restored_etcd_with_a_new_cluster_id_is_used(int namedMembers)
+    {
+        var options = SharedEtcd.Options($"etcd://{string.Join(',', Etcd.Endpoints.Take(namedMembers))}?prefix=/restored");
+        await using var store = EtcdClusterStore.Open(options, "default", TimeProvider.System);
+        await SettleAsync(store, 0);
+
+        Etcd.StartAnew(token: "restored");
+
+        Assert.Equal(0, (await store.ReadHeadAsync(A, default)).LastSequenceNr);
+        await SettleAsync(store, 0);
+    }
+
     /// <summary>Appends as a host does: what is unknown is looked up.</summary>
     private async Task SettleAsync(EtcdClusterStore store, long expected)
     {
