@@ -12,7 +12,7 @@ internal interface IBgpSpeaker : IDisposable
     /// <summary>Changes only what differs, so sessions and routes that stay are not disturbed.</summary>
     /// <param name="previousExports">Earlier exports (peers and attributes). They stay configured, so that changing an export withdraws no route.</param>
     /// <param name="isAudit">Whether to reread the speaker's state instead of relying on the last call.</param>
-    /// <returns>The changes that the speaker rejected. All others are applied.</returns>
+    /// <returns>The changes that the speaker rejected, and a failure to save its configuration. All other changes are applied.</returns>
     Task<ImmutableArray<string>> ApplyAsync(BgpPlan plan, ImmutableArray<BgpExport> previousExports, bool isAudit, CancellationToken cancellationToken);
 
     /// <summary>Reads the current state of the neighbors' sessions.</summary>

@@ -47,6 +47,21 @@ public sealed class SpeakerTests : IDisposable
     }
 
     [SkippableFact]
+    public async Task Routes_change_although_the_configuration_file_can_t_be_written()
+    {
+        Start(LabBird.Session("node", Session));
+        await ApplyAsync(_world.Peer("tor", Peer));
+        var file = Path.Combine(_frr.Folder, "bgpd.conf");
+        File.Delete(file);
+        Directory.CreateDirectory(file);
+
+        var faults = await _speaker.ApplyAsync(_world.Service(1).Plan(), _applied.Exports, isAudit: false, default);
+
+        Assert.StartsWith("FRR's configuration can't be saved", Assert.Single(faults), StringComparison.Ordinal);
+        _router.AwaitPaths("192.0.2.1/32", ["node"], Long);
+    }
+
+    [SkippableFact]
     public async Task Changes_of_routes_and_other_peers_leave_a_session_and_its_other_routes_alone()
     {
         Start(LabBird.Session("node", Session));

@@ -28,8 +28,8 @@ internal sealed class FrrSpeaker(string directory, TimeProvider time) : IBgpSpea
     {
         var desired = new FrrConfiguration(plan, previousExports);
         var (file, profiles) = (desired.BgpdFile(), desired.BfddFile());
-        Write("bfdd.conf", profiles);
-        Write("bgpd.conf", file);
+        // Only a restarting FRR reads the files, so a full disk must not delay the changes to the running one.
+        var writeFault = Write("bfdd.conf", profiles) ?? Write("bgpd.conf", file);
         var (running, areProfilesCurrent) = (isAudit || !_bgpd.IsOpen ? null : _running, _profiles == profiles);
         (_running, _profiles) = (null, null);
         List<string> refused = [];
@@ -44,7 +44,7 @@ internal sealed class FrrSpeaker(string directory, TimeProvider time) : IBgpSpea
         refused.AddRange(await _bgpd.ConfigureAsync(FrrChanges.Compute(running, desired), cancellationToken));
         if (refused.Count == 0)
             (_running, _profiles) = (FrrState.Parse(file), profiles);
-        return [.. refused];
+        return writeFault is null ? [.. refused] : [.. refused, writeFault];
     }
 
     public Task<ImmutableArray<BgpSession>> ReadSessionsAsync(ImmutableArray<BgpNeighbor> neighbors, CancellationToken cancellationToken) =>
@@ -56,17 +56,19 @@ internal sealed class FrrSpeaker(string directory, TimeProvider time) : IBgpSpea
         _bfdd.Dispose();
     }
 
-    private void Write(string name, string text)
+    /// <returns>Why the file can't be written, or null.</returns>
+    private string? Write(string name, string text)
     {
         try
         {
             // fabric-frr creates the directory, or restricts the one that the kubelet created. Writing earlier would expose the passwords.
             if (Directory.Exists(directory) && (File.GetUnixFileMode(directory) & (UnixFileMode.GroupExecute | UnixFileMode.OtherExecute)) == 0)
                 AtomicFile.WriteIfChanged(Path.Combine(directory, name), Encoding.ASCII.GetBytes(text), FileMode);
+            return null;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new BgpSpeakerException($"FRR's configuration can't be written: {e.Message}", e);
+            return $"FRR's configuration can't be saved, so a restarted FRR would begin with older routes; check {directory}: {e.Message}";
         }
     }
 }
