@@ -6,19 +6,18 @@ namespace Fabric.Policy;
 /// <summary>Finds the policy change that caused a verdict.</summary>
 internal sealed class PolicyCauses(NodeHistory history)
 {
-    /// <summary>How many changes to search back, since each loads a state from the journal. A denial that predates them all is not recent.</summary>
+    /// <summary>How many changes to search back, because each loads a state from the journal.</summary>
     private const int MaxChecks = 20;
 
     /// <summary>
-    /// For a blocked connection, the change that started blocking it. For an allowed one, the newest change up to the state that affects the pod's
-    /// policies, one of their rules, or the peer's membership in a set.
+    /// For a blocked connection, the change that started blocking it. For an allowed one, the latest change at or before <paramref name="state"/> that
+    /// affects the pod's policies, one of their rules, or the peer's membership in a set. If the change is not found, the chain is empty and says why.
     /// </summary>
     public async Task<CauseChain> FindAsync(PolicyVerdict verdict, NodeState state, CancellationToken cancellationToken)
     {
         var rules = verdict.Pod.Rules.Select(r => r.Rule).ToHashSet();
         var sets = rules.SelectMany(id => state.Policies.Rules.GetValueOrDefault(id)?.Peers ?? []).ToHashSet(StringComparer.Ordinal);
         var peer = verdict.Direction == PolicyDirection.Ingress ? verdict.Connection.Source : verdict.Connection.Target;
-        RecordedEvent? found = null;
         var checks = 0;
         foreach (var stream in await history.ListStreamsAsync(ObservedPolicies.Prefix, cancellationToken))
         {
@@ -26,14 +25,19 @@ internal sealed class PolicyCauses(NodeHistory history)
             {
                 if (e.Event is not PoliciesChanged change || !IsRelevant(change))
                     continue;
-                found = e;
-                if (verdict.IsAllowed || ++checks == MaxChecks || !await WasDeniedBeforeAsync(e, verdict, cancellationToken))
+                if (verdict.IsAllowed || !await WasDeniedBeforeAsync(e, verdict, cancellationToken))
                     return await new CauseFinder(history).ExplainEventAsync(e, cancellationToken);
+                if (++checks == MaxChecks)
+                {
+                    return CauseChain.Empty with
+                    {
+                        Missing = $"the connection was already denied before the last {MaxChecks} related policy changes; "
+                            + "to find the cause, run fabric why with an earlier --since",
+                    };
+                }
             }
         }
-        return found is not null
-            ? await new CauseFinder(history).ExplainEventAsync(found, cancellationToken)
-            : CauseChain.Empty with { Missing = "the journal no longer has the change of policies that led to it" };
+        return CauseChain.Empty with { Missing = "the journal no longer has the policy change that caused this" };
 
         bool IsRelevant(PoliciesChanged change) => change.Pods.Any(p => p.Key == verdict.Pod.Key)
             || change.Rules.Any(r => rules.Contains(r.Id))

@@ -64,6 +64,25 @@ public sealed class PolicyHistoryTests : IAsyncLifetime
         Assert.Contains("add a separate rule for only tcp/5432 from", answer.Policy!.Remedy, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(19, "Pod default/web changed: 1 peer")]
+    [InlineData(20, "the connection was already denied before the last 20 related policy changes; to find the cause, run fabric why with an earlier --since")]
+    public async Task Later_edits_of_the_policy_are_not_blamed_for_a_drop(int edits, string cause)
+    {
+        await _node.ChangePoliciesAsync(new PoliciesChanged(
+            "Pod default/web changed", [], [], [new PeerSetChanged(SamplePolicies.Web, [], [PolicyPeer.Parse("10.244.1.11/32")])], [], [], []));
+        for (var edit = 0; edit < edits; edit++)
+        {
+            var rule = SamplePolicies.Rule(
+                2, SamplePolicies.Db, "ingress[1]", PolicyTier.NetworkPolicy, 0, PolicyAction.Accept, [SamplePolicies.Admins], [$"tcp/{9100 + edit}"]);
+            await _node.ChangePoliciesAsync(new PoliciesChanged("NetworkPolicy default/db changed", [rule], [], [], [], [], []));
+        }
+
+        var (_, answer) = await AskAsync("default/web", "default/db", 5432);
+
+        Assert.Equal(cause, answer.Cause!.Links.FirstOrDefault()?.Text ?? answer.Cause.Missing);
+    }
+
     [Fact]
     public async Task Of_several_policies_the_one_that_isolates_the_pod_is_named()
     {
