@@ -29,7 +29,7 @@ internal sealed class EgressHistory : IFlowOwner, IDiffSource, IPortDetails
         var stream = ClusterObserver.Id(EgressChanged.Stream(node));
         foreach (var path in state.Egress.Paths.Values)
             yield return new StateItem("egress address", path.Name, path.Name, [("addresses", string.Join(',', path.EgressIps))],
-                new CauseSelector(stream, path.Name));
+                new CauseSelector(stream, SubjectOf(path)));
         foreach (var (key, pod) in state.Egress.Pods)
         {
             if (pod.Number is { } number && state.Egress.Paths.GetValueOrDefault(number) is { } path)
@@ -38,11 +38,15 @@ internal sealed class EgressHistory : IFlowOwner, IDiffSource, IPortDetails
     }
 
     public bool? IsAbout(IEvent e, string subject) => e is not EgressChanged change ? null
-        : change.Paths.Select(p => p.Name).Concat(change.Pods.Select(p => p.Key)).Concat(change.RemovedPods).Contains(subject);
+        : change.Paths.Select(SubjectOf).Concat(change.Pods.Select(p => p.Key)).Concat(change.RemovedPods).Contains(subject)
+            || change.RemovedPaths.Any(number => subject.EndsWith($"#{number}", StringComparison.Ordinal));
 
     public PortEntry AddTo(PortEntry entry, PortState port, NodeState state) => EgressProperties.PortProperty.AddTo(entry,
         port.Request is { Virtual: null, UserBridge: null, Pod: { } pod } && state.Egress.FindPod(pod)?.Number is { } number
             ? state.Egress.Paths.GetValueOrDefault(number) : null);
+
+    /// <summary>Includes the number, because the event that deletes an EgressAddress does not have its name.</summary>
+    private static string SubjectOf(EgressPath path) => $"{path.Name}#{path.Number}";
 }
 
 public static class EgressProperties

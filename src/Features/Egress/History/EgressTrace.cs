@@ -22,7 +22,7 @@ internal sealed class EgressTrace : ITraceStep
     {
         // The source MAC only told the host which EgressAddress applies. The host replies to the virtual router's MAC.
         PacketOutcome.ToHost host when DescribeSentToHost(host.Node, sent) is not null => reply.With(OxmField.EthDst, VirtualMac.Value.Bits),
-        PacketOutcome.SentToPeer when new Vni((uint)sent[OxmField.TunId]).IsReserved => reply.With(OxmField.TunId, EgressLayout.ReplyKey.Value),
+        PacketOutcome.SentToPeer when HasEgressKey(sent) => reply.With(OxmField.TunId, EgressLayout.ReplyKey.Value),
         _ => reply,
     };
 
@@ -34,11 +34,11 @@ internal sealed class EgressTrace : ITraceStep
     }
 
     /// <summary>Describes the egress IP of a packet that is tunneled to the node holding that IP. The tunnel key identifies the EgressAddress.</summary>
-    private static string? DescribeSentToPeer(PastNode node, Packet packet)
-    {
-        var key = (uint)packet[OxmField.TunId];
-        return key is >= Vni.Min and <= Vni.Max && new Vni(key).IsReserved ? DescribeEgressIp(node, (ushort)(key & EgressNumber.Max), packet) : null;
-    }
+    private static string? DescribeSentToPeer(PastNode node, Packet packet) =>
+        HasEgressKey(packet) ? DescribeEgressIp(node, (ushort)((uint)packet[OxmField.TunId] & EgressNumber.Max), packet) : null;
+
+    /// <remarks>A packet on a direct path has no tunnel key.</remarks>
+    private static bool HasEgressKey(Packet packet) => (uint)packet[OxmField.TunId] is >= Vni.Min and <= Vni.Max and var key && new Vni(key).IsReserved;
 
     /// <summary>Why an egress flow drops a pod's packet; null if no egress flow drops it.</summary>
     private static string? DropReasonOf(PastNode node, TraceVerdict.Dropped dropped, Packet packet)

@@ -1,6 +1,7 @@
 using Fabric.Egress;
 using Fabric.Entities;
 using Fabric.Messages;
+using Fabric.Routing;
 
 namespace Fabric.History.Tests;
 
@@ -43,6 +44,25 @@ public sealed class EgressHistoryTests
     }
 
     [Fact]
+    public async Task A_packet_on_a_direct_path_is_traced_without_the_peers_journal()
+    {
+        var clock = new WrittenClock();
+        await using var a = await WrittenNode.MakeAsync(1, clock);
+        await using var b = await WrittenNode.MakeAsync(2, clock);
+        await a.HappenAsync(Bridge.Id("br-fabric"), a.State.Bridge.Configured! with { DirectMtuBytes = 1500 });
+        await a.OpenTunnelAsync(b);
+        await a.AttachAsync("default/web");
+        var stream = RoutingChanged.Stream(a.Name);
+        await a.ProgramAsync(await a.HappenAsync(ClusterObserver.Id(stream),
+            new RoutingChanged(RoutingMode.Hybrid, [new PeerRoute(b.Name, b.PodCidr, PathKind.Direct, null)], []) { Source = stream, SequenceNr = 1 }));
+
+        var exchange = await ExchangeTests.AskAsync("default/web", "10.244.2.11", PacketProtocol.Tcp, false, a);
+
+        Assert.False(Assert.IsType<PacketOutcome.SentToPeer>(exchange.Packet!.Outcome).Path.IsTunneled);
+        Assert.True(exchange.IsAnswered, $"{exchange}");
+    }
+
+    [Fact]
     public async Task A_diff_names_the_egress_address_and_the_event_that_assigned_it()
     {
         await using var node = await WrittenNode.MakeAsync(1, new WrittenClock());
@@ -56,6 +76,22 @@ public sealed class EgressHistoryTests
         var group = Assert.Single(diff.Groups, g => g.Changes.Any(c => c.Kind == "egress address"));
         Assert.Contains(group.Changes, c => c is { Kind: "egress of pod", Name: "default/web" });
         Assert.Contains("EgressAddress billing changed", group.Cause!.Text, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_diff_names_the_event_that_deleted_an_egress_address()
+    {
+        await using var node = await WrittenNode.MakeAsync(1, new WrittenClock());
+        await ChangeAsync(node, node.Name);
+        var (before, stream) = (new EventBound(node.State.Ordering, null), EgressChanged.Stream(node.Name));
+        await node.HappenAsync(ClusterObserver.Id(stream),
+            new EgressChanged("EgressAddress billing was deleted", [], [new EgressNumber(7)], [], []) { Source = stream, SequenceNr = 2 });
+
+        await using var history = await NodeHistory.OpenAsync(node.Path, default);
+        var diff = await NodeDifference.ComputeAsync(history, before, null, new DiffScope(null, null, false), default);
+
+        var group = Assert.Single(diff.Groups, g => g.Changes.Any(c => c.Kind == "egress address"));
+        Assert.Contains("EgressAddress billing was deleted", group.Cause?.Text, StringComparison.Ordinal);
     }
 
     /// <summary>The pods use the egress IP 192.0.2.77, which the holder has.</summary>
