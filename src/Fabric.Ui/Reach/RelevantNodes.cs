@@ -17,9 +17,11 @@ internal static class RelevantNodes
         var isRelevant = await Task.WhenAll(nodes.Select(async n =>
             await IsHostOfAsync(n.Node, n.State, query.Source, cancellationToken) || await IsHostOfAsync(n.Node, n.State, query.Target, cancellationToken)));
         ImmutableArray<NodeJournal> found = [.. nodes.Zip(isRelevant).Where(n => n.Second).Select(n => n.First.Node.Journal)];
-        if (found.IsEmpty)
-            return [.. nodes.Take(1).Select(n => n.Node.Journal)];
-        var endpoints = await ServiceBackendsAsync(found[0], at, query, cancellationToken);
+        // A node that joined later has no state at that moment.
+        var existing = nodes.Where(n => n.State is not null).Select(n => n.Node.Journal).ToList();
+        if (existing.Find(found.Contains) is not { } first)
+            return found.IsEmpty ? [.. existing.Concat(nodes.Select(n => n.Node.Journal)).Take(1)] : found;
+        var endpoints = await ServiceBackendsAsync(first, at, query, cancellationToken);
         return endpoints.Length == 0 ? found
             : [.. nodes.Where(n => found.Contains(n.Node.Journal) || n.State is { } s && endpoints.Any(s.State.IsRoutedLocally))
                 .Select(n => n.Node.Journal)];
