@@ -21,6 +21,15 @@ public sealed class KubectlPluginTests : IDisposable
         Assert.EndsWith("exec -n fabric-system fabric-node-x7 -c fabric-node -- fabric events --node node-c\n", run.Asked, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("--node node-b support-bundle", true)]
+    [InlineData("--admin-socket /run/a.sock -o json check", true)]
+    [InlineData("--verbose check", true)]
+    [InlineData("--node check status", false)]
+    [InlineData("-n check observe", false)]
+    public void The_value_of_an_option_is_not_taken_for_the_command(string arguments, bool runsLocally) =>
+        Assert.Equal(runsLocally, FabricCommand.UsesKubectl(arguments.Split(' ')));
+
     [Fact]
     public async Task Without_a_node_it_says_who_answers()
     {

@@ -19,6 +19,9 @@ internal static class FabricCommand
     /// <summary>The time that an interrupted command gets to delete its temporary files. It allows for a busy machine.</summary>
     private static readonly TimeSpan s_exitTimeout = TimeSpan.FromSeconds(10);
 
+    /// <summary>The options that may precede the command, and take the next argument as their value.</summary>
+    private static readonly string[] s_optionsWithValue = ["--admin-socket", "--namespace", "-n", "--node", "--output", "-o"];
+
     /// <param name="serveUi">Serves the web UI; null to delegate to a separate program (<see cref="UiCommand"/>).</param>
     public static async Task<int> RunAsync(string[] args, Func<UiRequest, CancellationToken, Task<int>>? serveUi = null)
     {
@@ -57,9 +60,9 @@ internal static class FabricCommand
     }
 
     /// <summary>Whether the command runs on this machine and reaches the cluster through kubectl, also as <c>kubectl fabric</c>.</summary>
-    /// <remarks>The first argument that is neither an option nor a value of --output is taken as the command's name.</remarks>
-    public static bool UsesKubectl(IEnumerable<string> args) =>
-        args.FirstOrDefault(a => !a.StartsWith('-') && a is not ("json" or "table")) is { } name
+    /// <remarks>The command's name is the first argument that is neither an option nor an option's value.</remarks>
+    public static bool UsesKubectl(IReadOnlyList<string> args) =>
+        args.Where((a, i) => !a.StartsWith('-') && (i == 0 || !s_optionsWithValue.Contains(args[i - 1]))).FirstOrDefault() is { } name
         && (name is CheckCommand.Name or SupportBundleCommand.Name || InstalledFeatures.Of<IKubectlCommand>().Any(feature => feature.RunsLocally(name)));
 
     public static Task<int> InvokeAsync(string[] args, Func<UiRequest, CancellationToken, Task<int>>? serveUi, Kubectl? kubectl = null) =>

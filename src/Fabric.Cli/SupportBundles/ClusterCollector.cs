@@ -33,7 +33,7 @@ internal sealed partial class ClusterCollector(Kubectl kubectl, SupportBundle bu
     private readonly ParallelOptions _parallel = new() { MaxDegreeOfParallelism = 8, CancellationToken = cancellationToken };
 
     /// <param name="nodeNames">The nodes to collect from; empty for all.</param>
-    /// <returns>Whether the files of every node with an agent pod were collected. Other nodes are skipped.</returns>
+    /// <returns>Whether the files of every node were collected. A node without an agent pod counts only if it was named.</returns>
     public async Task<bool> CollectAsync(string[] nodeNames)
     {
         var api = new KubectlReader(kubectl);
@@ -41,7 +41,8 @@ internal sealed partial class ClusterCollector(Kubectl kubectl, SupportBundle bu
         if (!installation.IsInstalled)
             throw new CommandException(ExitCode.Unreachable,
                 $"the cluster has no DaemonSet {AgentPods.Namespace}/fabric-node: choose another --context, or use --local on a node");
-        ClusterNode[] nodes = [.. (await ClusterNode.ListAsync(api, nodeNames, cancellationToken)).Where(node => node.AgentPod is not null)];
+        ClusterNode[] nodes = [.. (await ClusterNode.ListAsync(api, nodeNames, cancellationToken))
+            .Where(node => node.AgentPod is not null || nodeNames.Length > 0)];
         ProgressLine.WriteMessage("Collecting objects and logs");
         await CollectObjectsAsync();
         var pods = await api.ListAsync(ControlPlanePod.Resource, new ObjectQuery(AgentPods.Namespace), 0, null, null, cancellationToken);
@@ -111,6 +112,8 @@ internal sealed partial class ClusterCollector(Kubectl kubectl, SupportBundle bu
 
     private Task<bool> CollectNodeAsync(ClusterNode node, Installation installation) => TryAsync(node.Name, async () =>
     {
+        if (node.AgentPod is null)
+            throw new CommandException(ExitCode.Unreachable, $"it has no agent pod: run fabric {SupportBundleCommand.Name} --local on that node");
         if (node.IsKubeletUnresponsive)
             throw new CommandException(ExitCode.Unreachable, "its kubelet has stopped reporting");
         var archive = Path.Combine(bundle.ScratchFolder, $"{node.Name}.tar.gz");

@@ -141,6 +141,12 @@ public sealed partial class CheckTests(CheckLab lab) : IClassFixture<CheckLab>
         foreach (var file in (string[])["journal.fabric-journal.gz", "flows.txt", "network.txt", "nftables.txt", "fabric-node.log"])
             Assert.All(lab.Nodes, node => Assert.Contains($"nodes/{node.Name}/{file}\n", files, StringComparison.Ordinal));
         Assert.Contains("cluster/services.json", files, StringComparison.Ordinal);
+        // The DaemonSet does not select a Node without labels.
+        Assert.Matches("(?s)idle: it has no agent pod.*exit code 3", _manual.Shell("""
+            echo '{"apiVersion": "v1", "kind": "Node", "metadata": {"name": "idle"}}' | kubectl create -f -
+            kubectl fabric --node idle support-bundle idle.tar.gz || echo "exit code $?"
+            kubectl delete node idle
+            """));
         _manual.Shell("""
             kubectl set env -n fabric-system daemonset/fabric-node -c fabric-node FABRIC_VNI-
             kubectl patch -n fabric-system daemonset/fabric-node -p '{"spec": {"updateStrategy": {"type": "RollingUpdate"}}}'
