@@ -98,6 +98,22 @@ public sealed class VirtualNetworkTests(VirtualNetworkTests.NetworkLab lab) : IC
 
     [SkippableFact]
     [Trait("Tier", "all")]
+    public Task Of_two_requested_addresses_the_one_in_use_is_named() => lab.TestAsync(async () =>
+    {
+        await CreateAsync("teal", "10.1.0.0/24,fd01::/64");
+        using var owner = await lab.First.AddPodAsync("teal", "10.1.0.200,fd01::f:0:0:1");
+        using var second = lab.Second.NewPod("teal", "10.1.0.201,fd01::f:0:0:1");
+
+        var refused = await second.Call("ADD").RunAsync();
+
+        Assert.StartsWith("a requested address of network teal can't be assigned: fd01::f:0:0:1: it is claimed by",
+            refused.Json["msg"]!.GetValue<string>(), StringComparison.Ordinal);
+        (await owner.DelAsync()).MustSucceed();
+        await MustLeaveNothingAsync("teal");
+    });
+
+    [SkippableFact]
+    [Trait("Tier", "all")]
     public Task A_static_address_outside_the_nodes_block_is_claimed_and_reached_from_other_nodes() => lab.TestAsync(async () =>
     {
         await CreateAsync("grey", "10.6.0.0/24");

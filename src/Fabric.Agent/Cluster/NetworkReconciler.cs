@@ -84,7 +84,12 @@ public sealed class NetworkReconciler(
                 if (!IsAttachedWith(network, attachment, address)
                     && await CallStoreAsync((c, t) => c.ClaimAsync(network, attachment, address, t), cancellationToken)
                         is not AskResult.Replied and var denied)
-                    return denied;
+                {
+                    // The rejection does not say which of the pod's addresses it concerns.
+                    return addresses.Length > 1 && denied is AskResult.Rejected { Reason: var reason }
+                        ? new AskResult.Rejected(reason with { Message = $"{address}: {reason.Message}" })
+                        : denied;
+                }
                 handle.Claimed = handle.Claimed.Add(address);
             }
             foreach (var isV6 in blocks.CanGrow ? handle.Joined.Blocks.Select(b => b.IsV6).Except(addresses.Select(a => a.IsV6)) : [])

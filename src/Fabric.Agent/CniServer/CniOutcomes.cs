@@ -70,7 +70,7 @@ public static class CniOutcomes
                 $"\"{network}\"", $"\"default\" or a virtual network's name: {reason.Message}", correlation),
             RejectionCode.BlocksExhausted or RejectionCode.PoolExhausted => CniErrors.PoolExhausted(network, reason.Message, correlation),
             RejectionCode.AddressOutOfRange or RejectionCode.AddressReserved or RejectionCode.AddressInUse or RejectionCode.AddressMismatch =>
-                CniErrors.AddressUnavailable(addresses.FirstOrDefault(), network, reason.Message, correlation),
+                CniErrors.AddressUnavailable(addresses, network, reason.Message, correlation),
             RejectionCode.InterfaceExists => CniErrors.InterfaceExists(attachment.IfName, sandbox.Ref.Path, correlation),
             RejectionCode.Ovs or RejectionCode.OfPortsExhausted =>
                 CniErrors.PortFailed(HostInterfaceName.Of(attachment).Value, reason.Message, correlation),

@@ -34,7 +34,7 @@ internal sealed class DelegatedAddresses(IEntityHost host, NodeProjection projec
                 return (WithLease(desired, addresses, routes, result), null);
             await ipam.UndoAsync(cancellationToken);
             if (!fault.IsTaken || !offered.Add(fault.Address) || offered.Count == MaxOffers)
-                return (null, CniErrors.AddressUnavailable(fault.Address, desired.Network, fault.Reason, request.Correlation));
+                return (null, CniErrors.AddressUnavailable([fault.Address], desired.Network, fault.Reason, request.Correlation));
         }
     }
 

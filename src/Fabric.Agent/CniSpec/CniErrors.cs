@@ -127,8 +127,10 @@ public static class CniErrors
         correlation);
 
     /// <summary>109: a specific address was requested and is not available.</summary>
-    public static CniError AddressUnavailable(IpAddress address, NetworkName network, string reason, CorrelationId correlation) =>
-        Create(CniErrorCode.AddressUnavailable, $"address {address} of network {network} can't be assigned: {reason}", correlation);
+    public static CniError AddressUnavailable(IReadOnlyList<IpAddress> requested, NetworkName network, string reason, CorrelationId correlation) => Create(
+        CniErrorCode.AddressUnavailable,
+        $"{(requested is [var address] ? $"address {address}" : "a requested address")} of network {network} can't be assigned: {reason}",
+        correlation);
 
     /// <summary>110: another pod uses the host port.</summary>
     public static CniError HostPortTaken(HostPort port, string owner, CorrelationId correlation) => Create(

@@ -128,10 +128,12 @@ public sealed class EndToEndNode : IDisposable
     public Task<Pod> AddPodAsync(string network, string? address = null) => NewPod(network, address).AddAsync();
 
     /// <summary>A namespace for a pod on a virtual network, not attached yet.</summary>
+    /// <param name="address">The requested addresses, separated by commas.</param>
     public Pod NewPod(string network, string? address = null)
     {
         var number = Interlocked.Increment(ref _containers);
-        var extra = address is null ? new JsonObject() : new JsonObject { ["runtimeConfig"] = new JsonObject { ["ips"] = new JsonArray(address) } };
+        var ips = new JsonArray([.. (address?.Split(',') ?? []).Select(ip => (JsonNode)ip)]);
+        var extra = address is null ? new JsonObject() : new JsonObject { ["runtimeConfig"] = new JsonObject { ["ips"] = ips } };
         extra["network"] = network;
         return new Pod(this, LabNamespace.Create("pod", ipv6: true), string.Create(CultureInfo.InvariantCulture, $"c{number:x8}"))
         {

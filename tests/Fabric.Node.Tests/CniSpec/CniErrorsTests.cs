@@ -32,7 +32,8 @@ public sealed class CniErrorsTests
             "new pods can't be attached, and existing pods may have lost connectivity: bridge br-fabric is gone" },
         { "PoolExhausted", 100,
             "network pods has no free address left on this node, all 252 addresses of 10.244.1.0/24 are held; "
-            + "delete pods, or create a PodIPPool with overflow: true (a virtual network grows after fabric upgrade finalize)" },
+            + "delete pods, or create a PodIPPool with overflow: true. "
+            + "In a virtual network, a node gets further address blocks only once the upgrade is final (fabric upgrade finalize)" },
         { "PortFailed", 101, "port fab0 could not be created: No such device" },
         { "ProtocolMismatch", 103,
             "fabric-cni speaks protocol version 2 and the fabric agent version 1: install the binary that came with the running agent" },
@@ -69,7 +70,7 @@ public sealed class CniErrorsTests
         "AttachmentDiffers" => CniErrors.AttachmentDiffers(Attachment, ["address 10.0.0.2/24 is gone"], Id),
         "DelegateFailed" => CniErrors.DelegateFailed("host-local", "it exited with 3 and printed nothing", Id),
         "GarbageRemains" => CniErrors.GarbageRemains(Pods, ["a/b: port busy"], Id),
-        "AddressUnavailable" => CniErrors.AddressUnavailable(IpAddress.Parse("10.0.0.9"), Pods, "x/eth0 holds it", Id),
+        "AddressUnavailable" => CniErrors.AddressUnavailable([IpAddress.Parse("10.0.0.9")], Pods, "x/eth0 holds it", Id),
         "HostPortTaken" => CniErrors.HostPortTaken(new HostPort(8080, 80, "tcp", null), "pod default/web", Id),
         "Unclassified" => CniErrors.Unclassified("key not found", Id),
         _ => throw new ArgumentOutOfRangeException(nameof(name)),
