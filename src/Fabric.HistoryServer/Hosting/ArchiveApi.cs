@@ -40,11 +40,12 @@ internal sealed partial class ArchiveApi(SegmentCatalog catalog, SegmentReceiver
     }
 
     /// <param name="hidesErrors">
-    /// Replaces the text of every error. True for a namespace-scoped user, because a storage error may name other namespaces' keys.
+    /// Replaces the text of storage errors. True for a namespace-scoped user, because they may name other namespaces' keys.
     /// </param>
     public async Task HandleAsync(HttpContext context, bool hidesErrors = false)
     {
         var (request, isUpload) = (context.Request, HttpMethods.IsPut(context.Request.Method));
+        var isDispatched = false;
         try
         {
             if (isUpload && request.ContentLength is null or > Segment.MaxBytes)
@@ -53,13 +54,15 @@ internal sealed partial class ArchiveApi(SegmentCatalog catalog, SegmentReceiver
             using var lease = await limiter.AcquireAsync(isUpload ? (int)(request.ContentLength!.Value >> 20) + 1 : 1, context.RequestAborted);
             if (!lease.IsAcquired)
                 throw new ArchiveException(HttpStatusCode.ServiceUnavailable, "the server is overloaded; if this persists, add replicas");
+            isDispatched = true;
             await DispatchAsync(context, context.RequestAborted);
         }
         catch (ArchiveException e)
         {
             if (e.Status >= HttpStatusCode.InternalServerError && _warnings.AttemptAcquire().IsAcquired)
                 RequestFailed(e.Message);
-            await WriteErrorAsync(context, hidesErrors ? new ArchiveException(e.Status, "the history server can't read its storage") : e);
+            var isStorageError = isDispatched && e.Status >= HttpStatusCode.InternalServerError;
+            await WriteErrorAsync(context, hidesErrors && isStorageError ? new ArchiveException(e.Status, "the history server can't read its storage") : e);
         }
         metrics.CountRequest(isUpload, context.Response.StatusCode);
     }

@@ -9,6 +9,8 @@ using Fabric.HistoryServer;
 using Fabric.Lab;
 using Fabric.Messages;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace Fabric.Cli.Tests;
 
@@ -89,6 +91,25 @@ public sealed class HistoryServerTests : IAsyncLifetime
 
         Assert.Equal(HttpStatusCode.BadRequest, refusal.Status);
         Assert.Contains($"must be {expected}", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(false, "does not exist")]
+    [InlineData(true, "can't read its storage")]
+    public async Task Only_storage_errors_are_hidden_from_a_team(bool isUnreadable, string expected)
+    {
+        var key = SegmentAt(DateTimeOffset.UtcNow).Id.Key;
+        if (isUnreadable)
+            Directory.CreateDirectory(Path.Combine(Storage, key));
+        using var body = new MemoryStream();
+        var context = new DefaultHttpContext
+        {
+            Request = { Method = "GET", Path = ArchiveRoutes.Segment, QueryString = QueryString.Create("key", key) }, Response = { Body = body },
+        };
+
+        await _server.Services.GetRequiredService<ArchiveApi>().HandleAsync(context, hidesErrors: true);
+
+        Assert.EndsWith(expected, JsonSerializer.Deserialize(body.ToArray(), AdminJson.Default.AdminError)!.Error, StringComparison.Ordinal);
     }
 
     [Fact]
