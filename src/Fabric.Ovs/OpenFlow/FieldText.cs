@@ -193,6 +193,19 @@ internal static class FieldAliases
     /// <summary>The underlying fields of an alias, each with the offset of its lowest bit; null if the field is not an alias.</summary>
     internal static (OxmField Part, int Offset)[]? PartsOf(OxmField field) => Parts.GetValueOrDefault(field);
 
+    /// <summary>What a match requires of a field. An alias is assembled from its parts, because a match stores only these.</summary>
+    internal static (Bits128 Value, Bits128 Mask) Read(Match match, OxmField field)
+    {
+        var (value, mask) = (Bits128.None, Bits128.None);
+        foreach (var (part, offset) in PartsOf(field) is { } parts ? (ReadOnlySpan<(OxmField, int)>)parts : [(field, 0)])
+        {
+            if (match.Find(part) is { } found)
+                (value, mask) = (value | (found.ValueBits << offset), mask | (found.MaskBits << offset));
+        }
+
+        return (value, mask);
+    }
+
     private static (OxmField, int)[] Registers(int first, int count) =>
         [.. Enumerable.Range(0, count).Select(i => (OxmField.Registers[first + i], 32 * (count - 1 - i)))];
 }

@@ -134,8 +134,8 @@ public sealed partial class Match : IEquatable<Match>
 
     private Match Require(Subfield subfield, Bits128 value)
     {
-        var (field, (shifted, mask)) = (subfield.Field, FieldMasks.ShiftIntoField(subfield, value));
-        return Find(field) is { } old ? Require(field, (old.ValueBits & ~mask) | shifted, old.MaskBits | mask) : Require(field, shifted, mask);
+        var ((oldValue, oldMask), (shifted, mask)) = (FieldAliases.Read(this, subfield.Field), FieldMasks.ShiftIntoField(subfield, value));
+        return Require(subfield.Field, (oldValue & ~mask) | shifted, oldMask | mask);
     }
 
     /// <summary>Like <see cref="With(OxmField, UInt128, UInt128)"/> for values that came from the switch.</summary>

@@ -76,6 +76,7 @@ internal static class GoldenFlows
         (Match.Any.Reg(0, 0).Reg(15, 2), "reg0=0,reg15=0x2"),
         (Match.Any.Reg(OxmField.Registers[3][8, 15], 1), "reg3=0x100/0xff00"),
         (Match.Any.With(OxmField.XRegisters[1], 0x1_0000_0002), "reg2=0x1,reg3=0x2"),
+        (Match.Any.Reg(1, 5).With(OxmField.XRegisters[0][32, 63], 7UL), "reg0=0x7,reg1=0x5"),
         (Match.Any.With(OxmField.XXRegisters[1], 7, 15), "reg7=0x7/0xf"),
         (Match.Any.CtState(CtStates.New | CtStates.Trk, CtStates.Inv), "ct_state=+new-inv+trk"),
         (Match.Any.CtState(CtStates.Est | CtStates.Trk, (CtStates)0xdd), "ct_state=est|trk"),
