@@ -87,6 +87,19 @@ public sealed class HostChangesTests(HostChangesLab lab) : IClassFixture<HostCha
         Assert.Contains($"the missing port of {pod.ContainerId}", lab.First.Log, StringComparison.Ordinal);
     });
 
+    [SkippableFact]
+    public Task Ports_that_are_deleted_together_are_logged_in_one_line() => lab.TestAsync(async () =>
+    {
+        using var pod = await lab.First.AddPodAsync();
+        using var other = await lab.First.AddPodAsync();
+        var before = lab.First.Log.Length;
+
+        lab.First.Ovs.Vsctl("del-port", pod.HostInterface, "--", "del-port", other.HostInterface);
+
+        LabWait.Until(() => lab.First.Log[before..].Contains("2 missing pod ports were added again", StringComparison.Ordinal), "the repair is logged");
+        LabWait.Until(() => other.Pings(pod.Address), "the pods reach each other again");
+    });
+
     [SkippableTheory]
     [InlineData("ovs-vsctl del-port fabric-gw", "port fabric-gw was removed")]
     [InlineData("ovs-vsctl del-port fabric-tunnel", "port fabric-tunnel was removed")]
@@ -96,6 +109,8 @@ public sealed class HostChangesTests(HostChangesLab lab) : IClassFixture<HostCha
     [InlineData("ip link delete fabric-gw", "")]
     public Task The_bridge_and_its_own_ports_are_repaired(string command, string reason) => lab.TestAsync(async () =>
     {
+        Skip.If(lab.Underlay.Datapath.IsKernel && command.StartsWith("ip link delete", StringComparison.Ordinal),
+            "the kernel refuses to delete an internal port of its datapath");
         using var pod = await lab.First.AddPodAsync();
         using var remote = await lab.Second.AddPodAsync();
         var gateway = await GatewayAsync(lab.First);

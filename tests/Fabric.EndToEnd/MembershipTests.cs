@@ -183,6 +183,7 @@ public sealed class MembershipTests(MembershipLab lab) : IClassFixture<Membershi
             await node.StartAsync();
             var after = (await MemberAsync(lab.First, node))!;
             Assert.NotEqual(before.NodeUid, after.NodeUid);
+            Assert.Equal((2, 2), (after.Incarnation, (await NodeAdmin.StatusAsync(node)).Incarnation));
             Assert.NotEqual(before.PodCidrs.Single(), after.PodCidrs.Single());
             var former = (await MembersAsync(lab.First)).Members.Single(m => m.NodeUid == before.NodeUid);
             Assert.Equal(("down", true, before.PodCidrs.Single()), (former.State, former.IsFormer, former.PodCidrs.Single()));

@@ -121,6 +121,7 @@ public sealed class TroubledApiTests(TroubledApiLab lab) : IClassFixture<Trouble
         await LabWait.UntilAsync(async () => (await StatusAsync(node)).Conditions.IsEmpty, "nothing is wrong any more", Long);
         Assert.Equal(agent, node.Agent.Pid);
         Assert.True(node.IsServing);
+        Assert.DoesNotContain(log.Of(node), l => l.Contains($"node {node.Lab.Name} is unreachable", StringComparison.Ordinal));
         log.MustBeAtMost(1);
     });
 

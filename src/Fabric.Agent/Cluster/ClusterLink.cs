@@ -101,6 +101,7 @@ public sealed class ClusterLink(
     {
         Networks = [.. _networks?.State?.Networks.Values ?? []],
         Upgrade = Upgrade(),
+        Incarnation = _participant?.Incarnation,
     };
 
     /// <summary>Joins the cluster and participates until cancelled.</summary>
@@ -224,6 +225,9 @@ public sealed record ClusterStatus(
     public ImmutableArray<VirtualNetworks.Network> Networks { get; init; } = [];
 
     public UpgradeStatus? Upgrade { get; init; }
+
+    /// <summary>This node's current incarnation; null until the cluster store is open.</summary>
+    public long? Incarnation { get; init; }
 }
 
 /// <summary>The progress of the cluster's upgrade to this agent's release.</summary>

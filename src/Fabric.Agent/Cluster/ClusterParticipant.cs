@@ -38,6 +38,9 @@ public sealed class ClusterParticipant(IClusterStore store, NodeParameters node,
 
     public IEnumerable<SingletonControllerFactory> Controllers { get; init; } = [];
 
+    /// <summary>The current incarnation. It exceeds that of the agent's start after a rejoin, or after the node has replaced another of its name.</summary>
+    public long Incarnation => _incarnation;
+
     public SingletonStatus? Singletons => _singletons?.Status;
 
     /// <summary>The entities that execute the cluster commands of this node and its operators; null before the node has joined.</summary>

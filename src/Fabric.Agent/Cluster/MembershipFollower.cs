@@ -19,6 +19,10 @@ public sealed class MembershipFollower(
     {
         switch (e)
         {
+            case MembershipEvent.MemberUnreachable unreachable when unreachable.Node == node.Options.NodeName:
+                log.LogWarning("the leader marked this node unreachable; check its connections to the cluster store and to other agents: {Reason}",
+                    unreachable.Reason);
+                break;
             case MembershipEvent.MemberUnreachable unreachable:
                 log.LogWarning("node {Node} is unreachable; check that node and its agent: {Reason}", unreachable.Node, unreachable.Reason);
                 break;

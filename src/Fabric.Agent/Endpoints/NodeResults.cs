@@ -14,7 +14,7 @@ public static class NodeResults
     {
         var (identity, state) = (status.Identity, status.State);
         return new StatusResult(
-            status.At, identity.Node, identity.Uid, identity.Incarnation, identity.Version,
+            status.At, identity.Node, identity.Uid, status.Cluster?.Incarnation ?? identity.Incarnation, identity.Version,
             Math.Round((status.At - identity.StartedAt).TotalSeconds, 3),
             status.Readiness.IsReady
                 ? ReadinessInfo.Ok

@@ -21,8 +21,8 @@ public interface IReconcileObserver
 
     void DriftFound(int foreign, int missing, bool repaired);
 
-    /// <summary>Called when the port of a running pod was missing from the bridge, and has been added again.</summary>
-    void PortRestored(AttachmentId attachment);
+    /// <summary>Called when ports of running pods were missing from the bridge, and have been added again.</summary>
+    void PortsRestored(IReadOnlyList<AttachmentId> attachments);
 
     /// <summary>Called when the BFD state of a tunnel to another node changes.</summary>
     void PathChanged(BfdStatus path);

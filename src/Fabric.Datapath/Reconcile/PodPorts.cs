@@ -9,8 +9,8 @@ namespace Fabric.Datapath.Reconcile;
 /// <summary>Adds and removes bridge ports for pods' host-side links, for the <see cref="Reconciler"/>. Ports are added concurrently with its passes.</summary>
 /// <remarks>Lives on the event loop.</remarks>
 /// <param name="desired">Gives the newest desired state.</param>
-/// <param name="onRestored">Called after the port of a running pod was added again.</param>
-internal sealed class PodPorts(ISwitch ovs, Func<NodeState> desired, Action<AttachmentId> onRestored, TimeProvider time)
+/// <param name="onRestored">Called after ports of running pods were added again.</param>
+internal sealed class PodPorts(ISwitch ovs, Func<NodeState> desired, Action<IReadOnlyList<AttachmentId>> onRestored, TimeProvider time)
 {
     /// <summary>The longest that a transaction waits for the links of other pods that are being attached.</summary>
     private static readonly TimeSpan MaxWaitForLinks = TimeSpan.FromMilliseconds(100);
@@ -109,8 +109,9 @@ internal sealed class PodPorts(ISwitch ovs, Func<NodeState> desired, Action<Atta
             submitted.UnionWith(missing.Select(p => p.Name));
             foreach (var (name, reason) in await ovs.AddPortsAsync(missing, cancellationToken))
                 _refused[name] = reason;
-            foreach (var port in missing.Where(p => state.Ports[p.Attachment].Stage == PortStage.Ready && !_refused.ContainsKey(p.Name)))
-                onRestored(port.Attachment);
+            var restored = missing.Where(p => state.Ports[p.Attachment].Stage == PortStage.Ready && !_refused.ContainsKey(p.Name)).ToList();
+            if (restored.Count > 0)
+                onRestored([.. restored.Select(p => p.Attachment)]);
         }
     }
 

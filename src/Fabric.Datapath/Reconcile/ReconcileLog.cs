@@ -29,10 +29,11 @@ internal sealed class ReconcileLog(
             Texts = [.. change.Added.Concat(change.Removed).Select(f => (f.Text.Id, f.Text.Text))],
         }, cause);
 
-    public void RecordRestoredPort(AttachmentId attachment)
+    public void RecordRestoredPorts(IReadOnlyList<AttachmentId> attachments)
     {
-        observer.PortRestored(attachment);
-        host.Tell(Port.Id(attachment), new Port.Command.LinkRepaired(["its port was missing from the bridge"]), CorrelationId.None);
+        observer.PortsRestored(attachments);
+        foreach (var attachment in attachments)
+            host.Tell(Port.Id(attachment), new Port.Command.LinkRepaired(["its port was missing from the bridge"]), CorrelationId.None);
     }
 
     /// <summary>Records groups and ports that Fabric did not create. With <c>--drift report</c> every audit finds them, so only changes count.</summary>

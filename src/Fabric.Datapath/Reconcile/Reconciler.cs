@@ -53,7 +53,7 @@ public sealed class Reconciler
         _outageTimeout = new OvsOutageTimeout(time, Loop);
         _connections = new ConnectionCleanup(ovs, plan, OnFlushed);
         _log = new ReconcileLog(projection, host, _detachedEarly, time, observer);
-        _ports = new PodPorts(ovs, DesiredState, _log.RecordRestoredPort, time);
+        _ports = new PodPorts(ovs, DesiredState, _log.RecordRestoredPorts, time);
         _flows = new FlowProgrammer(ovs, projection, plan, new ProgrammedGroups(plan, _connections, AuditNow), _log, time, observer);
         _meters = new MeterReconciler(ovs, plan);
         _paths = new PathMonitor(ovs, _log, observer, Wake);

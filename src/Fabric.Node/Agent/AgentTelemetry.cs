@@ -104,7 +104,8 @@ public sealed partial class AgentTelemetry(ILoggerFactory loggers, JournalHealth
         _lastFailure = failure;
     }
 
-    public void FlowsRefused(FlowRefusal refusal) => _switchLog.LogWarning("{Problem}", refusal.ToString());
+    public void FlowsRefused(FlowRefusal refusal) => _switchLog.LogWarning("Open vSwitch refused flows of {Kind} {Name}: {Reason}",
+        refusal.Kind, refusal.Namespace is null ? refusal.Name : $"{refusal.Namespace}/{refusal.Name}", refusal.Reason);
 
     public void RefusalsCleared() => _switchLog.LogInformation("Open vSwitch accepts all flows again");
 
@@ -115,9 +116,14 @@ public sealed partial class AgentTelemetry(ILoggerFactory loggers, JournalHealth
             repaired ? "repaired" : "found", foreign, missing);
     }
 
-    public void PortRestored(AttachmentId attachment) =>
-        _switchLog.LogWarning("the missing port of {Attachment} was added again; unless Open vSwitch has lost its database, "
-            + "check whether another program changes the bridge", attachment);
+    public void PortsRestored(IReadOnlyList<AttachmentId> attachments)
+    {
+        const string Remedy = "unless Open vSwitch has lost its database, check whether another program changes the bridge";
+        if (attachments is [var attachment])
+            _switchLog.LogWarning("the missing port of {Attachment} was added again; " + Remedy, attachment);
+        else
+            _switchLog.LogWarning("{Count} missing pod ports were added again; " + Remedy, attachments.Count);
+    }
 
     public void PathChanged(BfdStatus path)
     {
