@@ -27,10 +27,7 @@ public static class KernelComparison
         if (link is not null && link.MtuBytes != port.Request.MtuBytes)
             yield return new Difference("wrong MTU", subject, $"{port.Request.MtuBytes}", $"{link.MtuBytes} on {link.Name}", ready);
         if (link is { ReachesHostStack: true } && port.Request.UserBridge is not { IsUserspace: false })
-        {
-            yield return new Difference(
-                "the pod's packets also reach the host's network stack", subject, $"chain drop-{link.Name} of table netdev fabric", null, ready);
-        }
+            yield return new Difference("the node answers for the bridge", subject, $"chain drop-{link.Name} of table netdev fabric", null, ready);
         // A virtual function without a netdev has a userspace driver in the pod, so there is no kernel interface to check.
         if (function is { NetDevice: null } || !live.Pods.TryGetValue(attachment, out var actual))
             yield break;
