@@ -128,6 +128,20 @@ public sealed class ClusterScenarioTests
         });
 
     [Fact]
+    public void A_reinstalled_node_names_the_lease_that_it_waits_for() =>
+        Play(nameof(A_reinstalled_node_names_the_lease_that_it_waits_for), (run, cluster) =>
+        {
+            run.Loop.RunFor(TimeSpan.FromSeconds(20));
+            var machine = cluster.Machines[2];
+            var expected = $"this node has no pod CIDR yet: the lease of node {machine.Spec.Name} with uid {machine.Uid} is still valid";
+
+            machine.Reinstall();
+
+            run.Check(run.Loop.RunUntil(() => machine.Agent.Core?.Readiness.Check().Reason?.StartsWith(expected, StringComparison.Ordinal) == true, Within),
+                $"its readiness says: {expected}");
+        });
+
+    [Fact]
     public void An_upgrade_becomes_final_while_agents_are_killed() =>
         Play(nameof(An_upgrade_becomes_final_while_agents_are_killed), (run, cluster) =>
         {

@@ -37,4 +37,26 @@ public sealed class OvsDowntimeTests
 
         Assert.Equal(TimeSpan.Zero, node.Reconciler.OvsDowntime);
     });
+
+    [Fact]
+    public void Sessions_that_end_before_a_resynchronization_are_one_outage() => Seeds.Run($"{nameof(OvsDowntimeTests)}.CrashLoop", 10, run =>
+    {
+        var node = new TestNode(run);
+        node.Machine.Faults = new HostFaults { AnswerLost = 1 };
+        node.Machine.Switch.DropSessions();
+        node.Until(() => !node.Reconciler.IsInSync, "the session is lost");
+        var lostAt = run.Loop.Now;
+
+        for (var session = 0; session < 5; session++)
+        {
+            node.Until(() => node.Reconciler.OvsDowntime is null, "the agent reconnects");
+            node.Until(() => node.Reconciler.OvsDowntime is not null, "the new session is lost");
+
+            Assert.Equal((run.Loop.Now - lostAt).TotalMicroseconds, Assert.NotNull(node.Reconciler.OvsDowntime).TotalMicroseconds, tolerance: 1);
+        }
+
+        node.Machine.Faults = HostFaults.None;
+        node.Until(() => node.Reconciler.IsInSync, "the bridge is resynchronized");
+        Assert.Null(node.Reconciler.OvsDowntime);
+    });
 }

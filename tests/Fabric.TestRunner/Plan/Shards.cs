@@ -63,6 +63,9 @@ internal static class Shards
             new("kernel-archive", Minutes(10), InGuest(EndToEnd, ClassSelection.Of("Archive/DeadNode")) with { KubernetesOption = "--api-server-inside" }),
             new("kernel-teams", Minutes(20), InGuest(EndToEnd, ClassSelection.Of("Archive/TeamIsolation")) with { KubernetesOption = "--api-server-inside" }),
             new("kernel-model", Minutes(20), InGuest(EndToEnd, ClassSelection.Of("Model/*")) with { KubernetesOption = "--api-server-inside" }),
+            new("kernel-recovery", Minutes(10), InGuest(EndToEnd, ClassSelection.Of("HostChanges", "Journal*", "OvsRestart"))),
+            new("kernel-networks", Minutes(15), InGuest(EndToEnd, ClassSelection.Of("ProviderNetwork", "VirtualNetwork"))
+                with { KubernetesOption = "--api-server-inside" }),
             new("kernel-features", Minutes(15), InGuest(KernelTests, new(null, ["Encryption/*"]))),
             new("kernel-pipeline", Minutes(15),
                 InGuest(NodeTests, ClassSelection.Of("*Traffic", "Pipeline/PipelineSecurity")),
