@@ -1,6 +1,6 @@
 namespace Fabric.History;
 
-/// <summary>Thrown when a history query can't be answered. The message gives the reason and an alternative.</summary>
+/// <summary>Thrown when a history query can't be answered. The message gives the reason.</summary>
 public sealed class HistoryException : Exception
 {
     public HistoryException(string message) : base(message)

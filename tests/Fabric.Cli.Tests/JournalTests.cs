@@ -22,8 +22,8 @@ public sealed class JournalTests : IDisposable
 
         Assert.Equal((0, ""), (text.ExitCode, text.Stderr));
         Assert.Contains("events     18, #1 to #18,", text.Stdout, StringComparison.Ordinal);
-        Assert.Contains("horizon    nothing was ever dropped", text.Stdout, StringComparison.Ordinal);
-        Assert.Contains("held by    node/node-a since #1", text.Stdout, StringComparison.Ordinal);
+        Assert.Contains("dropped    no events", text.Stdout, StringComparison.Ordinal);
+        Assert.Contains("kept       node/node-a since #1", text.Stdout, StringComparison.Ordinal);
         var journal = JsonNode.Parse(json.Stdout)!["journal"]!;
         Assert.Equal(18, journal["days"]!.AsArray().Sum(d => d!["events"]!.GetValue<long>()));
         Assert.Equal(2, journal["kinds"]!.AsArray().Single(k => k!["manifest"]!.GetValue<string>() == "attachment-ready/1")!["events"]!.GetValue<long>());

@@ -124,7 +124,7 @@ public sealed class KubernetesTests(NodeObjectsLab lab) : IClassFixture<NodeObje
         await lab.Api.PatchAsync(PodObject.Resource, "default", "survivor", new ApiPatch.Merge(System.Text.Encoding.UTF8.GetBytes(
             $$$"""{"status":{"phase":"Running","podIP":"{{{pod.Address}}}"}}""")), "status", default);
         node.Agent!.Terminate();
-        Assert.Contains("cut off: default/survivor", UninstallTests.Uninstall(node, "--force"), StringComparison.Ordinal);
+        Assert.Contains("--force disconnects these pods: default/survivor", UninstallTests.Uninstall(node, "--force"), StringComparison.Ordinal);
 
         await node.StartAsync();
         await LabWait.UntilAsync(async () => await LeftBehindAsync() is { Message: var message } && message!.Contains("default/survivor", StringComparison.Ordinal),

@@ -52,7 +52,7 @@ public sealed class UninstallTests(UninstallLab lab) : IClassFixture<UninstallLa
         pod.MustPing($"{pod.Address[..pod.Address.LastIndexOf('.')]}.1", "the pod has kept its network");
 
         node.Agent.Terminate();
-        Assert.Contains($"cut off: default/{pod.ContainerId}", Uninstall(node, "--force"), StringComparison.Ordinal);
+        Assert.Contains($"--force disconnects these pods: default/{pod.ContainerId}", Uninstall(node, "--force"), StringComparison.Ordinal);
         Assert.DoesNotContain("eth0", pod.Namespace.Ip("link"), StringComparison.Ordinal);
         Assert.DoesNotContain("br-fabric", Machine(node), StringComparison.Ordinal);
     });

@@ -61,6 +61,6 @@ internal sealed class CauseView(TextWriter output, DateTimeOffset now)
         }
         table.Write(output);
         foreach (var reused in result.Allocations.Where(period => period.WasQuarantined))
-            output.Write($"{Humanize.ShortIds(reused.Attachment.ToString())} got it soon after its release, because no other address was free\n");
+            output.Write($"{Humanize.ShortIds(reused.Attachment.ToString())} got it soon after its release: it was requested, or no other was free\n");
     }
 }

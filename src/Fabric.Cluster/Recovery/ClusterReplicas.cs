@@ -46,7 +46,8 @@ public sealed class ClusterReplicas(IClusterStore store, ICheckpointStore checkp
     /// <summary>Why this node must not append now; null if it may.</summary>
     internal string? WritePauseReason => DataLoss ?? (IsPausedAfterRebuild ? "the cluster store was just rebuilt; writes resume in a few seconds" : null);
 
-    /// <summary>Staggers rebuilds, so that the number of nodes that try doubles each second. Even the first waits, as a deletion may be in progress.</summary>
+    /// <summary>Staggers rebuilds, so that the number of nodes that try doubles each second.</summary>
+    /// <remarks>The first node also waits, because the deletion of the store's data may still be in progress.</remarks>
     internal TimeSpan RebuildDelay => TimeSpan.FromSeconds(1 + Math.Log2(1 + Rank));
 
     /// <summary>This node's position among the members, ordered by name.</summary>
@@ -56,7 +57,7 @@ public sealed class ClusterReplicas(IClusterStore store, ICheckpointStore checkp
 
     private StreamReplica<Membership.State>? Members => _replicas.Values.OfType<StreamReplica<Membership.State>>().FirstOrDefault();
 
-    /// <summary>While this node is the leader, checks the store for data loss that no watch reports. Runs until cancelled.</summary>
+    /// <summary>Checks the store for data loss that no watch reports: on the leader, and on a few other nodes while the leader fails.</summary>
     /// <param name="isLeaderFailing">Whether the leader can't use the store. It may have found data loss, but have no replica to rebuild from.</param>
     public async Task AuditAsync(Func<bool> isLeader, Func<bool> isLeaderFailing, CancellationToken cancellationToken)
     {

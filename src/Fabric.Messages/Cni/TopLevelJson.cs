@@ -32,7 +32,7 @@ public static class TopLevelJson
         return Walk(json, null, out _, out _);
     }
 
-    /// <summary>The position of the first syntax error, such as "line 3, column 1". Both are 1-based, and the column counts bytes.</summary>
+    /// <summary>The position at which the scan of the top level failed, such as "line 3, column 1". Both are 1-based, and the column counts bytes.</summary>
     public static string ErrorPosition(ReadOnlySpan<byte> json)
     {
         Walk(json, null, out _, out var at);

@@ -44,7 +44,7 @@ public abstract record PoolEvent : IEvent
         : PoolEvent
     {
         public override string Describe() =>
-            $"address {Address} allocated to {Attachment}{(WasQuarantined ? " soon after its release, because no other address was free" : "")}";
+            $"address {Address} allocated to {Attachment}{(WasQuarantined ? " soon after its release: it was requested, or no other was free" : "")}";
     }
 
     public sealed record AddressReleased(AttachmentId Attachment, IpAddress Address, DateTimeOffset At) : PoolEvent

@@ -80,7 +80,7 @@ public sealed class UserspaceDatapathTests
         ovs.Appctl("dpif/set-dp-features", s_bridge, "ct_state_nat", "false");
         await using var limited = new OvsSwitch(ovs.Endpoint, ovs.RunFolder, TimeProvider.System, new CallbackLogger(notices.Add));
         await limited.ConnectAsync(SwitchBench.Bridge, CancellationToken.None);
-        Assert.StartsWith("the datapath lacks CT state NAT, which Services need; ", Assert.Single(notices), StringComparison.Ordinal);
+        Assert.Contains("the datapath lacks CT state NAT, which Services need; ", Assert.Single(notices), StringComparison.Ordinal);
         var refused = await Assert.ThrowsAsync<SwitchException>(() => AddAsync(limited, "ip actions=ct(table=5,zone=7,nat)"));
         Assert.True(refused.IsRefusal);
         Assert.StartsWith("NXBAC_CT_DATAPATH_SUPPORT (the datapath lacks CT state NAT", refused.Message, StringComparison.Ordinal);

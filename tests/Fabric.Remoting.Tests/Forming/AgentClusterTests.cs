@@ -82,7 +82,7 @@ public sealed class AgentClusterTests : ClusterBench
 
         await AssertOneAsync(agents);
         Assert.Equal(8, agents[0].Cluster.Status.Epoch);
-        Assert.Contains(Reports, r => r.Contains("cluster 7 ended before this agent finished joining it", StringComparison.Ordinal));
+        Assert.Contains(Reports, r => r.Contains("epoch 7 ended before this agent finished joining it", StringComparison.Ordinal));
     }
 
     [Fact]

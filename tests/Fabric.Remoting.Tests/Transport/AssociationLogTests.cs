@@ -30,7 +30,7 @@ public sealed class AssociationLogTests
         await using (var peer = await TestPeer.ConnectTlsAsync(port, certificates))
         {
             await peer.WriteAsync(new byte[] { 0xff, 0xff, 0xff, 0x7f });
-            await SaysAsync("the connection from 127.0.0.1 ended: refused: OversizedFrame");
+            await SaysAsync("the connection from 127.0.0.1 ended: refused: a frame exceeds the size limit");
         }
         using var closed = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         closed.Bind(new IPEndPoint(IPAddress.Loopback, 0));

@@ -34,6 +34,7 @@ internal sealed partial class JournalReader : IDisposable
 
     public SqliteStatement ByOrdering { get; }
 
+    /// <summary>The journal's format version.</summary>
     public int Level => JournalFile.LevelOf(_connection);
 
     public long PageBytes => _connection.Query("PRAGMA page_size");
@@ -114,7 +115,7 @@ internal sealed partial class JournalReader : IDisposable
         return found;
     }
 
-    /// <summary>Ids after <paramref name="after"/> of texts that no append has included since a journal position.</summary>
+    /// <summary>The ids, greater than <paramref name="after"/>, of interned strings that were last used before a journal position.</summary>
     public List<long> StaleTexts(long after, long before, int limit)
     {
         using var select = _connection.PrepareOnce(

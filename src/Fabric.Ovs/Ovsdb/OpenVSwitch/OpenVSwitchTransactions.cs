@@ -15,7 +15,7 @@ public static class OpenVSwitchTransactions
     /// <paramref name="view"/>.
     /// </summary>
     /// <remarks>
-    /// LOCAL is a tap device of the kernel. It survives ovs-vswitchd with its addresses, and disappears only if ovs-vswitchd runs while the bridge is
+    /// LOCAL is a network device of the kernel. It survives ovs-vswitchd with its addresses, and disappears only if ovs-vswitchd runs while the bridge is
     /// deleted. So a new bridge may find an old device with old addresses.
     /// </remarks>
     public static OvsdbTransaction EnsureBridge(OpenVSwitchView view, BridgeSpec spec) =>

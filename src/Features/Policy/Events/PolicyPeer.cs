@@ -3,7 +3,7 @@ using Fabric.Messages;
 
 namespace Fabric.Policy;
 
-/// <summary>A CIDR that a policy rule's peers match, as <c>10.244.1.5/32</c>, or as <c>10.244.1.5/32 tcp/8080</c> in a set of pods' named ports.</summary>
+/// <summary>An entry of a rule's address set: a CIDR, <c>10.244.1.5/32</c>, or a CIDR with a resolved named port, <c>10.244.1.5/32 tcp/8080</c>.</summary>
 /// <param name="Port">Null if the rule specifies the ports.</param>
 [JsonConverter(typeof(ParsableJsonConverter<PolicyPeer>))]
 public readonly record struct PolicyPeer(Cidr Block, PortRange? Port = null) : IComparable<PolicyPeer>, ITextValue<PolicyPeer>

@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.Policy;
 
-/// <summary><c>/v1/policies</c>: the policies that apply to this node's pods. Contains only pods that a policy selects, and their rules.</summary>
+/// <summary><c>/v1/policies</c>: the policies that apply to this node's pods. Lists only the pods that a policy selects, and closed pods.</summary>
 /// <param name="Sets">The members of the rules' <see cref="PolicyRuleEntry.Peers"/>, by name.</param>
 /// <param name="Faults">Current errors in policies that keep parts of them from being applied; empty for a past moment.</param>
 /// <param name="Conditions">Why the result may lag behind the cluster's policies, one sentence each; empty for a past moment.</param>

@@ -3,8 +3,8 @@ using Fabric.Messages;
 
 namespace Fabric.Policy;
 
-/// <summary>A node as a peer of rules. Rules name it by its own addresses, but it communicates with pods through addresses in the pod CIDR.</summary>
+/// <summary>A node as a peer of rules. Rules match it by its node IPs, but it communicates with pods through addresses in the pod CIDR.</summary>
 /// <param name="Addresses">The node's own addresses.</param>
 /// <param name="SourceAddresses">Its source addresses towards pods, at which pods can also reach it.</param>
-/// <param name="Gateways">Additional addresses at which pods reach it. Traffic from them is masqueraded and originates elsewhere.</param>
+/// <param name="Gateways">Additional addresses at which pods reach it. Packets with these sources are masqueraded traffic of other clients.</param>
 public sealed record PeerNode(ImmutableArray<IpAddress> Addresses, ImmutableArray<IpAddress> SourceAddresses, ImmutableArray<IpAddress> Gateways);

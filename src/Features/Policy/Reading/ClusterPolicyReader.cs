@@ -87,7 +87,7 @@ internal static class ClusterPolicyReader
         {
             if (!rule.IsObject)
             {
-                rule.AddError($"must be an object with action and {peersName}");
+                rule.AddError($"must be an object with the fields 'action' and '{peersName}'");
                 continue;
             }
             var action = ReadEnum(rule["action"], ("Accept", PolicyAction.Accept), ("Deny", PolicyAction.Deny), ("Pass", PolicyAction.Pass));

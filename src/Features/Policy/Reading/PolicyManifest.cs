@@ -19,7 +19,7 @@ public static partial class PolicyManifest
             return null;
         var problems = new ProblemList();
         if (Text(o, "apiVersion") is var version && version != kind.ApiVersion)
-            problems.Add(new PolicyProblem("apiVersion", version, $"must be {kind.ApiVersion}, which is the {kind.Kind} that Fabric enforces"));
+            problems.Add(new PolicyProblem("apiVersion", version, $"must be {kind.ApiVersion}, the only version of {kind.Kind} that Fabric enforces"));
         foreach (var unknown in o.EnumerateObject().Select(f => f.Name).Except(["apiVersion", "kind", "metadata", "spec", "status"]))
             problems.Add(new PolicyProblem(unknown, "set", "there is no such field; it may belong in spec. Known fields: apiVersion, kind, metadata, spec"));
         var metadata = ReadMetadata(new ObjectField("metadata", Field(o, "metadata"), problems), kind.IsNamespaced ? ns : null);

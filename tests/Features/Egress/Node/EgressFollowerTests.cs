@@ -143,7 +143,7 @@ public sealed class EgressFollowerTests
         node.Changes.Raise();
         await node.SettleAsync();
         Assert.Empty(node.Fold.State.Egress.Services);
-        Assert.Equal("Services have other addresses", node.Written[^1].Reason);
+        Assert.Equal("the LoadBalancer IPs changed", node.Written[^1].Reason);
     });
 
     [Fact]

@@ -36,7 +36,7 @@ public sealed class AddressAssignmentsTests
             Fail(first, "it is silent"));
         Assert.Equal("", Fail(first, "another one says so too"));
         Assert.Equal($"node {second} announces no virtual IPs: Open vSwitch is away; no node announces 192.0.2.1: "
-            + "it failed on a (" + _state.Failed.GetValueOrDefault(new NodeName("a"), new Failure("Open vSwitch is away", At)).Reason + "), b ("
+            + "every eligible node has failed: a (" + _state.Failed.GetValueOrDefault(new NodeName("a"), new Failure("Open vSwitch is away", At)).Reason + "), b ("
             + _state.Failed.GetValueOrDefault(new NodeName("b"), new Failure("Open vSwitch is away", At)).Reason + ")",
                 Fail(second, "Open vSwitch is away"));
         Assert.Equal("", Sync("a b", "192.0.2.1"));
@@ -61,7 +61,7 @@ public sealed class AddressAssignmentsTests
         Sync("a", "192.0.2.1");
         Assert.Equal("node b may announce virtual IPs; node a may not announce virtual IPs: it is drained; "
             + "node b announces 192.0.2.1: node a is no longer eligible: it is drained", Sync("b", "192.0.2.1", a: "it is drained"));
-        Assert.Equal("node b may not announce virtual IPs: no longer a member; no node announces 192.0.2.1: no node may announce virtual IPs",
+        Assert.Equal("node b may not announce virtual IPs: no longer a member; no node announces 192.0.2.1: no node is eligible to announce it",
             Sync("", "192.0.2.1", a: "it is drained"));
     }
 

@@ -32,8 +32,8 @@ public sealed class VSwitchPeers(
             : !Cidr.TryParse(spec.PodCIDR, CultureInfo.InvariantCulture, out var pods) ? $"spec.podCIDR '{spec.PodCIDR}' is not a CIDR"
             : !options.ClusterCidrs.Any(c => c.Overlaps(pods)) ? $"spec.podCIDR {pods} is not in --cluster-cidr {string.Join(',', options.ClusterCidrs)}"
             : !IpAddress.TryParse(spec.OverlayIP, CultureInfo.InvariantCulture, out _) ? $"spec.overlayIP '{spec.OverlayIP}' is not an IP address"
-            : (spec.OverlayType is { Length: > 0 } type ? type : "vxlan") != overlay
-                ? $"spec.overlayType is {spec.OverlayType}, and --overlay {overlay}: both must be the same"
+            : (spec.OverlayType is { Length: > 0 } given ? given : "vxlan") is var type && type != overlay
+                ? $"spec.overlayType is {type}, and --overlay {overlay}: both must be the same"
             : null;
         return fault is not null
             ? new ForeignPeer(null, $"the pods of node {name} can't be reached. Its VSwitchConfig: {fault}")

@@ -26,7 +26,7 @@ internal sealed class KeyRing(
     /// <summary>Why a key could not be created or deleted; null if nothing failed.</summary>
     public string? Fault { get; private set; }
 
-    /// <summary>How long the cluster has known that the oldest key is obsolete.</summary>
+    /// <summary>The time since this run of the agent saw that the cluster lists the oldest key as obsolete.</summary>
     public TimeSpan ObsoleteDuration => _obsoleteSince is { } since ? time.GetElapsedTime(since) : TimeSpan.Zero;
 
     /// <exception cref="AgentException">The keys can't be read.</exception>
@@ -72,8 +72,8 @@ internal sealed class KeyRing(
 
     /// <summary>
     /// Whether the state directory may have been copied from another node.
-    /// A copied disk has the original's uid too. Peers send to whoever last used a key, so the copy's handshakes would take over the original's traffic before
-    /// the cluster refuses the copy.
+    /// A cloned disk has the original's node uid too. WireGuard peers send to the endpoint that last authenticated with a key, so the clone's handshakes
+    /// would take over the original's traffic before the cluster refuses the clone.
     /// </summary>
     private bool MayBeClone() => projection.State.Agent is { } previous && previous.Node != node.Options.NodeName
         || projection.State.Bridge.Configured is { } bridge && !bridge.Vteps.Intersect(node.Vteps).Any();

@@ -22,7 +22,7 @@ internal sealed class ClusterConnections(
     /// <summary>The maximum number of concurrent requests.</summary>
     private const int MaxConcurrency = 16;
 
-    /// <summary>The limit for all nodes together, about 50 MB.</summary>
+    /// <summary>About 50 MB, shared by all nodes. Beyond 2,000 nodes, the minimum of 100 for each exceeds it.</summary>
     private const int MaxConnections = 200_000;
 
     /// <summary>A request must fit into one message. With more selectors it is simpler to request everything.</summary>

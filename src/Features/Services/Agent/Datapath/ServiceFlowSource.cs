@@ -48,7 +48,7 @@ public sealed class ServiceFlowSource(ImmutableArray<Cidr> nodePortCidrs) : IFlo
         IEnumerable<GroupDescription> GroupsOf(ServiceFrontend? frontend) => frontend is null ? [] : FrontendGroups.For(frontend, scope);
     }
 
-    // Open vSwitch itself adds and removes the flows of session affinity.
+    // The flows of session affinity are not drift: Open vSwitch itself adds and removes them.
     public ImmutableArray<Flow> ClaimUnplanned(List<Flow> flows, List<GroupDescription> unplanned, NodeState state)
     {
         var toAdd = _affinityTimeouts.Reconcile([.. flows.Where(ServiceGroups.IsLearned)], ServedServices(state));
