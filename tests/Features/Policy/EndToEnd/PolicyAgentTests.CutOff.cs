@@ -35,8 +35,9 @@ public sealed partial class PolicyAgentTests
         {
             foreach (var node in lab.Nodes)
                 node.Namespace.Run("nft", "delete", "table", "ip", "fabt-cut");
-            await lab.DeletePolicyAsync();
         }
+        // The policy must still exist: without one, no agent watches pods.
         await LabWait.UntilAsync(() => Task.FromResult(lab.Nodes.Count(WatchesPods) == 1), "one agent watches all pods for both again", TimeSpan.FromSeconds(120));
+        await lab.DeletePolicyAsync();
     });
 }
