@@ -1,3 +1,4 @@
+using System.Net;
 using Fabric.Lab;
 
 namespace Fabric.EndToEnd;
@@ -38,14 +39,28 @@ public sealed class BusyNodeTests(FloatingAddressLab lab) : IClassFixture<Floati
 
         // As long without any processor time as it takes to lose the lease.
         leader.Agent!.Pause();
-        await NodeAdmin.WaitForSingletonsAsync(lab.Nodes.Except([leader]));
+        await WaitForLeaderAsync([.. lab.Nodes.Except([leader])]);
         leader.Agent.Resume();
-        await NodeAdmin.WaitForSingletonsAsync(lab.Nodes);
+        await WaitForLeaderAsync(lab.Nodes);
         await AttachEverywhereAsync();
         await LabWait.UntilAsync(async () => lab.Holder is not null && await lab.IsServedAsync(), "one node serves the virtual IP", Slow);
         Assert.All(lab.Nodes, node => Assert.True(node.IsServing));
         Assert.All(lab.Nodes, node => Assert.DoesNotContain("unexpected failure", node.Log, StringComparison.Ordinal));
     });
+
+    /// <summary>An agent answers 503 if its event loop is busy for five seconds, which other load on the machine can cause here.</summary>
+    private static Task WaitForLeaderAsync(IReadOnlyList<EndToEndNode> nodes) => LabWait.UntilAsync(async () =>
+    {
+        try
+        {
+            await NodeAdmin.WaitForSingletonsAsync(nodes);
+            return true;
+        }
+        catch (HttpRequestException e) when (e.StatusCode == HttpStatusCode.ServiceUnavailable)
+        {
+            return false;
+        }
+    }, "the agents answer and agree on a leader", Slow);
 
     private async Task AttachEverywhereAsync()
     {
