@@ -22,7 +22,7 @@ public sealed class PolicyManifestTests
     [InlineData("networking.k8s.io/v1", "extensions/v1beta1", "apiVersion is extensions/v1beta1")]
     [InlineData("\"name\": \"db\"", "\"labels\": {}", "metadata.name is missing")]
     [InlineData("\"name\": \"db\"", "\"name\": \"DB_1\"", "metadata.name is \"DB_1\"")]
-    [InlineData("\"spec\"", "\"specs\"", "specs is there")]
+    [InlineData("\"spec\"", "\"specs\"", "specs is set")]
     [InlineData("\"podSelector\": {}", "\"podSelector\": 7", "spec.podSelector is 7")]
     public void What_is_wrong_is_named(string right, string wrong, string problem) =>
         Assert.StartsWith(problem, $"{Read(Valid.Replace(right, wrong, StringComparison.Ordinal), "shop")!.Problems[0]}", StringComparison.Ordinal);
