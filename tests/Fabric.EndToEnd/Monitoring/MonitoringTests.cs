@@ -58,6 +58,7 @@ public sealed class MonitoringTests(MonitoringLab lab) : IClassFixture<Monitorin
         await FillVirtualNetworkAsync();
         await BreakNodesAsync();
         await BreakRoutingAsync();
+        await RecordAConnectionAsync();
         await WithPoliciesAsync();
         LeaveAnAddressUnannounced();
 
@@ -187,6 +188,14 @@ public sealed class MonitoringTests(MonitoringLab lab) : IClassFixture<Monitorin
         lab.Second.Options["routing-mode"] = "hybrid";
         await lab.Second.CrashAndRestartAsync();
         MustBeQuiet();
+    }
+
+    /// <summary>The dashboard's traffic metrics have no series before that. The second node is not restarted afterwards.</summary>
+    private async Task RecordAConnectionAsync()
+    {
+        using Pod client = await lab.Second.AddPodAsync(), server = await lab.Second.AddPodAsync();
+        client.MustPing(server.Address);
+        LabWait.Until(() => Prometheus.Query("fabric_traffic_connections_total").Count > 0, "the connection is counted", Long);
     }
 
     private async Task WithPoliciesAsync()
