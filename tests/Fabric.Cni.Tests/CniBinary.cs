@@ -38,6 +38,19 @@ internal static class CniBinary
     public static Task<CniRun> RunAsync(IReadOnlyDictionary<string, string> environment, string stdin) =>
         RunAsync(Path, [], environment, Encoding.UTF8.GetBytes(stdin));
 
+    /// <summary>
+    /// Closes all descriptors but stdin, stdout and stderr before the binary starts. The .NET runtime briefly opens files
+    /// without close-on-exec, and a process that starts at that moment inherits them.
+    /// </summary>
+    public static Task<CniRun> RunWithOnlyStandardStreamsAsync(IReadOnlyDictionary<string, string> environment, string stdin)
+    {
+        const string script = """
+            for path in /proc/self/fd/*; do fd=${path##*/}; ((fd > 2)) && exec {fd}>&-; done
+            exec "$0"
+            """;
+        return RunAsync("/bin/bash", ["--norc", "-c", script, Path], environment, Encoding.UTF8.GetBytes(stdin));
+    }
+
     public static async Task<CniRun> RunAsync(
         string file, string[] arguments, IReadOnlyDictionary<string, string> environment, byte[] stdin)
     {

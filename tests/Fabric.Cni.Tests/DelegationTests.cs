@@ -26,7 +26,10 @@ public sealed class DelegationTests : IDisposable
         File.SetUnixFileMode(path, mode);
     }
 
-    private async Task<IReadOnlyList<CniExecResultFrame>> Exec(params CniExecFrame[] execs)
+    private Task<IReadOnlyList<CniExecResultFrame>> Exec(params CniExecFrame[] execs) => Exec(CniBinary.RunAsync, execs);
+
+    private async Task<IReadOnlyList<CniExecResultFrame>> Exec(
+        Func<IReadOnlyDictionary<string, string>, string, Task<CniRun>> runBinary, params CniExecFrame[] execs)
     {
         var served = _agent.ServeAsync(peer =>
         {
@@ -37,7 +40,7 @@ public sealed class DelegationTests : IDisposable
         });
         var environment = CniBinary.With(
             CniBinary.Add(_agent.SocketPath), ("CNI_PATH", "/nonexistent::" + _plugins), ("INHERITED", "as is"));
-        var run = await CniBinary.RunAsync(environment, "{}");
+        var run = await runBinary(environment, "{}");
         var results = await served;
         // The plugins' own logs are where the runtime looks for them, as if it had run them itself.
         var logs = results.Where(r => r.Outcome is not (CniExecOutcome.NotFound or CniExecOutcome.NotStarted)).Select(r => Text(r.Stderr));
@@ -185,10 +188,9 @@ public sealed class DelegationTests : IDisposable
     {
         Plugin("files", "#!/bin/sh\nexec ls /proc/self/fd\n");
         Plugin("signals", "#!/bin/sh\nexec cat /proc/self/status\n");
-        var results = await Exec(Frame("files"), Frame("signals"));
-        // What the binary itself was started with passes through; nothing that it opened does.
-        var bare = await CniBinary.RunAsync("/bin/ls", ["/proc/self/fd"], new Dictionary<string, string>(), []);
-        Assert.Equal(bare.Stdout, Text(results[0].Stdout));
+        var results = await Exec(CniBinary.RunWithOnlyStandardStreamsAsync, Frame("files"), Frame("signals"));
+        // Descriptor 3 is the directory that ls reads.
+        Assert.Equal("0\n1\n2\n3\n", Text(results[0].Stdout));
         var status = Text(results[1].Stdout);
         Assert.Contains("SigBlk:\t0000000000000000", status, StringComparison.Ordinal);
         // SIGPIPE is bit 12, SIGCHLD bit 16.
