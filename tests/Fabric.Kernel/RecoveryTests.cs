@@ -69,8 +69,13 @@ public sealed class RecoveryTests(KernelLab lab)
                 }
             }
             // The first packets of a connection have other conntrack states, and so other datapath flows, than the later ones.
-            foreach (var (connection, _) in Enumerable.Repeat(connections, 3).SelectMany(all => all))
-                await Expect.EchoAsync(connection, 100);
+            // An exiting ovs-vswitchd may delete a flow that it has not revalidated since the flow's first hit (docs/reference/datapaths.md).
+            for (var round = 0; round < 4; round++)
+            {
+                foreach (var (connection, _) in connections)
+                    await Expect.EchoAsync(connection, 100);
+                Node.Ovs.Appctl("revalidator/wait");
+            }
             var tunnelDevice = TunnelDeviceIndex();
 
             var stop = Task.Run(() => StopSwitchAsync(end));
