@@ -223,14 +223,15 @@ internal sealed class EtcdClient : IDisposable
 
     private string Explain(Exception e)
     {
-        var text = e.InnerException is { } inner ? $"{e.Message} ({inner.Message})" : e.Message;
+        var text = e.InnerException is { } inner && inner.Message != e.Message ? $"{e.Message} ({inner.Message})" : e.Message;
         return (e as HttpRequestException)?.HttpRequestError switch
         {
             HttpRequestError.SecureConnectionError => $"no TLS connection: {(e.InnerException ?? e).Message} Does ca=PATH name the authority "
                 + "of the member's certificate, and does that certificate name this host?",
-            // A member that has answered before has not switched to TLS: its connection broke in the middle of an answer.
-            HttpRequestError.ResponseEnded or HttpRequestError.InvalidResponse or HttpRequestError.HttpProtocolError
-                when !_options.UsesTls && _clusterId == 0 => $"{text}; if it speaks TLS: add ca=PATH to --cluster-store",
+            HttpRequestError.NameResolutionError or HttpRequestError.ConnectionError => text,
+            // A TLS server closes a plain connection, and the exception for that depends on the timing. A member that has answered before does not use TLS.
+            _ when e is HttpRequestException or IOException && !_options.UsesTls && _clusterId == 0 =>
+                $"{text}; if it speaks TLS: add ca=PATH to --cluster-store",
             _ => text,
         };
     }

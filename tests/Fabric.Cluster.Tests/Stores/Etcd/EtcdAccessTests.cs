@@ -1,5 +1,8 @@
+using System.Net;
+using System.Net.Sockets;
 using System.Security.Cryptography;
 using Fabric.Actors;
+using Fabric.Cluster.EtcdApi;
 using Fabric.Contracts;
 using Fabric.Lab;
 using Fabric.Messages;
@@ -197,8 +200,34 @@ public sealed class EtcdAccessTests
         Assert.Contains("ca=PATH", await RefusalAsync(stranger));
         await using var uncertified = Open(etcd, $"?ca={certificates.Folder}/ca.pem");
         Assert.Contains(etcd.Endpoints[0], await RefusalAsync(uncertified));
-        await using var plain = Open(etcd, "");
-        Assert.Contains("it speaks TLS: add ca=PATH", await RefusalAsync(plain));
+    }
+
+    [SkippableFact]
+    public async Task A_client_without_TLS_is_told_to_add_the_CA()
+    {
+        Skip.If(LabEtcd.Missing is not null, LabEtcd.Missing);
+        using var certificates = new LabCertificates();
+        using var etcd = LabEtcd.Start(1, new LabEtcdOptions(certificates.Folder));
+        var patience = TimeSpan.FromMinutes(1);
+        using var plain = new EtcdClient(SharedEtcd.Options(etcd.Uri), TimeProvider.System, patience, patience);
+        // The exception depends on how far the client has come when etcd closes the connection.
+        for (var round = 0; round < 300; round++)
+        {
+            var refusal = await Assert.ThrowsAsync<EtcdException>(() => plain.RangeAsync(new RangeRequest(), default));
+            Assert.All(refusal.Message.Split("; before that "), attempt => Assert.EndsWith("if it speaks TLS: add ca=PATH to --cluster-store", attempt));
+        }
+    }
+
+    [Fact]
+    public async Task A_refused_connection_is_not_blamed_on_TLS()
+    {
+        // A socket that is bound but does not listen refuses connections, and keeps other tests from taking the port.
+        using var closed = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        closed.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+        await using var store = Open($"etcd://{closed.LocalEndPoint}", new FakeTimeProvider());
+        var refusal = await RefusalAsync(store);
+        Assert.Contains("Connection refused", refusal);
+        Assert.DoesNotContain("TLS", refusal);
     }
 
     [SkippableFact]
