@@ -44,7 +44,10 @@ public static class ArchiveTls
     public static string DescribeFailure(Exception failure) => failure switch
     {
         OperationCanceledException or { InnerException: OperationCanceledException } => "it does not answer",
-        HttpRequestException { HttpRequestError: HttpRequestError.ResponseEnded } => "it closed the connection, and may not trust the client certificate",
+        // A client that is still sending gets a reset or a broken pipe instead of the end of the stream.
+        HttpRequestException { HttpRequestError: HttpRequestError.ResponseEnded }
+            or { InnerException.InnerException: SocketException { SocketErrorCode: SocketError.ConnectionReset or SocketError.Shutdown } } =>
+            "it closed the connection, and may not trust the client certificate",
         _ => (failure.InnerException ?? failure).Message,
     };
 

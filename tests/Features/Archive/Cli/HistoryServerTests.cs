@@ -59,6 +59,21 @@ public sealed class HistoryServerTests : IAsyncLifetime
         Assert.Contains("fabric_history_server_stored_bytes", await anonymous.GetStringAsync($"{_server.Urls.Last()}/metrics"), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1 << 20)]
+    public async Task An_agent_whose_certificate_is_rejected_names_that_cause(int bodyLength)
+    {
+        var foreign = LabHistoryCertificates.Create(Path.Combine(_folder.FullName, "foreign")).Agent;
+        File.Copy(Path.Combine(_certificates.Agent, "ca.crt"), Path.Combine(foreign, "ca.crt"), overwrite: true);
+        // The client sees the end of the stream, a reset or a broken pipe, depending on how much it has sent when the server closes.
+        for (var round = 0; round < 10; round++)
+        {
+            var refusal = await Assert.ThrowsAsync<ArchiveException>(() => SendAsync(ArchiveRoutes.Segment, new byte[bodyLength], foreign));
+            Assert.EndsWith("it closed the connection, and may not trust the client certificate", refusal.Message, StringComparison.Ordinal);
+        }
+    }
+
     [Fact]
     public async Task An_agent_trusts_only_its_authority_and_both_follow_a_renewal()
     {
