@@ -98,7 +98,7 @@ internal static class MemberTransitions
 
     private static void UpdateMember(Member member, LeaseObservation observation, ImmutableArray<IEvent>.Builder events, DateTimeOffset at)
     {
-        var (lease, liveness) = (observation.Lease, observation.Liveness);
+        var lease = observation.Lease;
         var state = member.State;
         if (lease.Incarnation > member.Incarnation)
         {
@@ -113,12 +113,12 @@ internal static class MemberTransitions
             return;
         }
         var liveState = member.IsDrained ? MemberState.Leaving : MemberState.Up;
-        var next = liveness switch
+        var next = observation switch
         {
-            LeaseLiveness.Live => liveState,
+            { IsRenewed: true } => liveState,
+            { Liveness: LeaseLiveness.Expired } => state == MemberState.Down ? state : MemberState.Unreachable,
             // No renewal has been seen yet, which also fits a dead node. So the lease counts as live only for a node that is joining or has restarted.
-            LeaseLiveness.Unproven => state == MemberState.Joining ? liveState : state,
-            _ => state == MemberState.Down ? state : MemberState.Unreachable,
+            _ => state == MemberState.Joining ? liveState : state,
         };
         if (next == state)
             return;

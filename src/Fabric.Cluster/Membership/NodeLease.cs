@@ -252,7 +252,7 @@ public sealed class NodeLease(
             if (observed.Liveness == LeaseLiveness.Expired || NodeLeaseRecord.TryDecode(observed.Lease.Value.Span) is not { } other
                 || other.State != NodeLeaseState.Up || (other.Node == identity.Node) == (other.Uid == identity.Uid))
                 continue;
-            if (observed.Liveness == LeaseLiveness.Live)
+            if (new LeaseObservation(other, observed.Liveness).IsRenewed)
                 throw ConflictError(other);
             conflict = observed;
         }

@@ -69,4 +69,8 @@ public enum NodeLeaseState
 }
 
 /// <summary>A node's lease as an observer sees it.</summary>
-public sealed record LeaseObservation(NodeLeaseRecord Lease, LeaseLiveness Liveness);
+public sealed record LeaseObservation(NodeLeaseRecord Lease, LeaseLiveness Liveness)
+{
+    /// <summary>Whether the node was seen renewing the lease. The leader's write that shortens a lease is no sign that its node is running.</summary>
+    public bool IsRenewed => Liveness == LeaseLiveness.Live && !Lease.IsUnreachable;
+}

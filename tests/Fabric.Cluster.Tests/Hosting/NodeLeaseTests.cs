@@ -37,6 +37,22 @@ public sealed class NodeLeaseTests
         Assert.Equal("the lease of node a with uid one is still valid; this node joins when it expires, within 10 s", Assert.Single(_delays));
     });
 
+    [Theory]
+    [InlineData("a", "two")]
+    [InlineData("b", "one")]
+    public void A_lease_that_the_leader_shortens_does_not_count_as_renewed(string name, string uid) => SimulatedLoop.Run(async time =>
+    {
+        var dead = await Lease("a", "one", time).AcquireAsync(default);
+        var acquiring = Lease(name, uid, time).AcquireAsync(default);
+        await Task.Delay(TimeSpan.FromSeconds(2), time);
+        var stored = Assert.Single(await _store.ReadLeasesAsync("", default));
+
+        await _store.PutLeaseAsync(stored.Name, (dead with { IsUnreachable = true }).Encode(), TimeSpan.FromSeconds(1), stored.Version, default);
+
+        Assert.Equal(uid, (await acquiring).Uid);
+        Assert.InRange(time.Elapsed, TimeSpan.FromSeconds(3), TimeSpan.FromSeconds(4));
+    });
+
     [Fact]
     public void A_copied_state_directory_is_refused_while_the_original_lives() => SimulatedLoop.Run(async time =>
     {

@@ -31,6 +31,15 @@ public sealed class MembershipTests
     }
 
     [Fact]
+    public void A_lease_that_the_leader_shortens_does_not_bring_an_unreachable_member_back()
+    {
+        Observe(See("a"));
+        Observe(See("a", liveness: LeaseLiveness.Expired));
+        Assert.Empty(Observe(new LeaseObservation(See("a").Lease with { IsUnreachable = true }, LeaseLiveness.Live)));
+        Assert.Equal(MemberState.Unreachable, StateOf("a"));
+    }
+
+    [Fact]
     public void A_new_observer_marks_no_member_unreachable_before_its_lease_expires()
     {
         Observe(See("a"));
