@@ -25,6 +25,7 @@ public sealed class ClusterLink(
     private static readonly TimeSpan ReopenDelay = TimeSpan.FromSeconds(1);
 
     private readonly StoreConnectivity _connectivity = local.Connectivity;
+    private readonly TaskCompletionSource _leaseAcquired = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private IClusterStore? _store;
     private ClusterParticipant? _participant;
     private MeshFollower? _mesh;
@@ -39,6 +40,9 @@ public sealed class ClusterLink(
     public string? StoreFault => _connectivity.Fault;
 
     public ChangeSignal Changes => _connectivity.Changes;
+
+    /// <summary>Completes when this agent first holds the node's lease, and so has the right to the node's name.</summary>
+    public Task LeaseAcquired => _leaseAcquired.Task;
 
     /// <summary>The Akka cluster's choice of node for the singletons; null without remoting.</summary>
     public SingletonPlacement? Placement { get; init; }
@@ -118,7 +122,7 @@ public sealed class ClusterLink(
         _participant = new ClusterParticipant(
             new GuardedClusterStore(replicas), node, local.Host, incarnation, access.RaiseIncarnation, local.PodCidrs.TryLeaveAsync,
             kubernetes, Placement, _connectivity, time, loggers)
-        { ReachableAgents = ReachableAgents, Controllers = features.Controllers, JoinDelayed = reason => local.MembershipStatus.JoinDelay = reason };
+        { ReachableAgents = ReachableAgents, Controllers = features.Controllers, JoinDelayed = SetJoinDelay };
         if (_interfaces is { } interfaces)
             _participant.PublishInterfaces(interfaces);
         var upgrader = new JournalFormatUpgrader(local.Projection.Journal, time, loggers.CreateLogger<JournalFormatUpgrader>());
@@ -140,6 +144,13 @@ public sealed class ClusterLink(
                 _networkMeshes.RunAsync(groupToken), _participant.RunAsync(groupToken), upgrader.RunAsync(groupToken),
                 replicas.AuditAsync(() => IsLeader, () => _connectivity.IsInterrupted(SingletonLeaseRecord.LeaseName), groupToken),
             ], cancellationToken);
+    }
+
+    private void SetJoinDelay(string? reason)
+    {
+        local.MembershipStatus.JoinDelay = reason;
+        if (reason is null)
+            _leaseAcquired.TrySetResult();
     }
 
     private ReplicaSettings ReplicaSettings() =>

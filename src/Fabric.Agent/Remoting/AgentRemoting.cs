@@ -16,11 +16,12 @@ namespace Fabric.Agent.Remoting;
 /// Pod networking does not depend on it: any failure here is reported and retried. It runs off the event loop, with its own connection to the store. Any thread
 /// may read it.
 /// </remarks>
+/// <param name="leaseAcquired">Completes when this agent holds the node's lease. It joins the Akka cluster only then.</param>
 /// <param name="placement">Receives the agents that are eligible to run the singletons.</param>
 /// <param name="reachable">Receives the agents that are reachable.</param>
 /// <param name="changes">Raised when the result of <see cref="Read"/> changes.</param>
-public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, SingletonPlacement placement, ReachableAgents reachable, ChangeSignal changes,
-    TimeProvider time, ILogger<AgentRemoting> log)
+public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Task leaseAcquired, SingletonPlacement placement, ReachableAgents reachable,
+    ChangeSignal changes, TimeProvider time, ILogger<AgentRemoting> log)
 {
     private static readonly TimeSpan ReopenDelay = TimeSpan.FromSeconds(5);
 
@@ -204,6 +205,10 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
             : new AuthoritySecret(api, ((ClusterStoreUri.Kubernetes)options.ClusterStore).Target.Namespace);
         var certificates = await AgentCertificates.OpenAsync(
             authority, options.NodeName.Value, address.Address, new CertificateTimings(), time, log, leave);
+        _lastError = null;
+        // Agents know each other by node name. A reinstalled node that joined earlier would make its dead predecessor look reachable, and the leader
+        // would not shorten the lease that it waits for.
+        await leaseAcquired.WaitAsync(leave);
         var cluster = new AgentCluster(new AgentClusterOptions(options.NodeName.Value, address)
         {
             MemberSlots = options.MemberSlots,
@@ -215,7 +220,6 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
             },
         }, store, certificates, time, log);
         using var scope = new CancellationTokenSource();
-        _lastError = null;
         _cluster = cluster;
         var work = TaskGroup.RunAsync([certificates.RunAsync(scope.Token), PublishStatusAsync(cluster, leave, scope.Token), cluster.RunAsync(leave)], scope);
         try

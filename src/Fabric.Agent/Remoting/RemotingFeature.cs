@@ -16,8 +16,9 @@ internal static class RemotingFeature
         .AddSingleton(s =>
         {
             var (options, node) = (s.GetRequiredService<NodeOptions>(), s.GetRequiredService<NodeParameters>());
+            var link = s.GetRequiredService<ClusterLink>();
             return s.Create<AgentRemoting>(options.RemotingAddress ?? new IPEndPoint(node.Vteps[0].ToIPAddress(), NodeOptions.RemotingPort),
-                s.GetRequiredService<ClusterLink>().Changes);
+                link.LeaseAcquired, link.Changes);
         })
         .AddPart(s => s.Create<ObservationRecorder>(s.GetRequiredService<ClusterLink>().Changes, s.GetRequiredService<NodeOptions>().ClusterName));
 }
