@@ -75,6 +75,11 @@ public sealed class PlanTests
         new Request(IsFull: false, "bgp", []).Select(s_checkout, s_shards).Select(part => part.Name).Order(StringComparer.Ordinal));
 
     [Fact]
+    public void Every_selection_with_the_teams_tests_builds_the_web_UI() => Assert.All(
+        [Shards.Native, s_shards.Single(shard => shard.Name == "teams"), Features.Of(s_checkout, "archive").Single(part => part.Name == "Fabric.EndToEnd")],
+        part => Assert.True(part.Needs.HasFlag(Needs.Ui), part.Name));
+
+    [Fact]
     public void A_shard_that_is_named_stays_whole_and_a_project_is_cut_out_of_its_shard()
     {
         Assert.Contains(Assert.Single(new Request(IsFull: true, null, ["unit"]).Select(s_checkout, s_shards)), s_shards);

@@ -18,9 +18,10 @@ internal static class Features
            where job.Classes.Contains(selected) && selected.Features.Contains(feature)
            let name = job.Kernel == Kernel.Host ? job.ProjectName
                : job.Project == Jobs.EndToEnd ? $"{Path.GetFileName(selected.Key)}Tests-kernel" : $"{job.ProjectName}-kernel"
-           group selected.Key by (name, job with { Classes = ClassSelection.All, Needs = job.Needs & Needs.Programs }) into keys
-           let job = keys.Key.Item2 with { Classes = ClassSelection.Of([.. keys]) }
+           group (selected.Key, job.Needs) by (name, job with { Classes = ClassSelection.All, Needs = Needs.None }) into classes
+           let needs = classes.Aggregate(Needs.None, (all, one) => all | one.Needs) & (Needs.Programs | Needs.Ui)
+           let job = classes.Key.Item2 with { Classes = ClassSelection.Of([.. classes.Select(one => one.Key)]), Needs = needs }
            orderby job.Kernel descending, job.Needs descending
-           select new Part(keys.Key.name, TimeSpan.FromMinutes(4), job),
+           select new Part(classes.Key.name, TimeSpan.FromMinutes(4), job),
     ];
 }

@@ -30,7 +30,7 @@ internal static class Shards
         ("policy-incidents", 20, Needs.None, ["Diagnosis/PolicyIncident"]),
         ("node-incidents", 20, Needs.None, ["Diagnosis/*"]),
         ("archive-chart", 10, Needs.Images, ["Archive/KubeletArchive"]),
-        ("teams", 15, Needs.None, ["Archive/Team*"]),
+        ("teams", 15, Needs.Ui, ["Archive/Team*"]),
         ("archive", 10, Needs.None, ["Archive/*"]),
         ("domain-names", 10, Needs.None, ["DomainNames/*"]),
         ("policies", 15, Needs.None, ["*Policy*", "FlowRecords/*"]),
@@ -43,7 +43,8 @@ internal static class Shards
     ];
 
     /// <summary>Repeats each feature's main path from the other shards. It shows quickly whether the native compiler has left out needed code.</summary>
-    public static Part Native { get; } = new("native", Minutes(10), OnHost(EndToEnd).Where("Shard=native"), InGuest(KernelTests).Where("Shard=native"));
+    public static Part Native { get; } =
+        new("native", Minutes(10), OnHost(EndToEnd).Where("Shard=native").Needing(Needs.Ui), InGuest(KernelTests).Where("Shard=native"));
 
     public static IReadOnlyList<Part> Of(Checkout checkout)
     {

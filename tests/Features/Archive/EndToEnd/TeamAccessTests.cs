@@ -75,12 +75,16 @@ public sealed class TeamAccessTests(TeamLab lab, ITestOutputHelper output) : ICl
         using var ui = Process.Start(lab.Plugin(user, "ui"))!;
         try
         {
+            var url = await ui.StandardOutput.ReadLineAsync().WaitAsync(s_deadline);
+            if (url is null)
+                Assert.Fail($"kubectl fabric ui has ended: {await ui.StandardError.ReadToEndAsync().WaitAsync(s_deadline)}");
             using var browser = new HttpClient(new SocketsHttpHandler { UseProxy = false });
-            Assert.Contains("Fabric", await browser.GetStringAsync(await ui.StandardOutput.ReadLineAsync().WaitAsync(s_deadline)), StringComparison.Ordinal);
+            Assert.Contains("Fabric", await browser.GetStringAsync(url), StringComparison.Ordinal);
         }
         finally
         {
-            LabCommand.Run("kill", $"{ui.Id}");
+            if (!ui.HasExited)
+                LabCommand.Run("kill", $"{ui.Id}");
             await ui.WaitForExitAsync().WaitAsync(s_deadline);
         }
 
