@@ -122,7 +122,12 @@ public sealed class ClusterLink(
         _participant = new ClusterParticipant(
             new GuardedClusterStore(replicas), node, local.Host, incarnation, access.RaiseIncarnation, local.PodCidrs.TryLeaveAsync,
             kubernetes, Placement, _connectivity, time, loggers)
-        { ReachableAgents = ReachableAgents, Controllers = features.Controllers, JoinDelayed = SetJoinDelay };
+        {
+            ReachableAgents = ReachableAgents,
+            Controllers = features.Controllers,
+            JoinDelayed = reason => local.MembershipStatus.JoinDelay = reason,
+            LeaseAcquired = OnLeaseAcquired,
+        };
         if (_interfaces is { } interfaces)
             _participant.PublishInterfaces(interfaces);
         var upgrader = new JournalFormatUpgrader(local.Projection.Journal, time, loggers.CreateLogger<JournalFormatUpgrader>());
@@ -146,11 +151,10 @@ public sealed class ClusterLink(
             ], cancellationToken);
     }
 
-    private void SetJoinDelay(string? reason)
+    private void OnLeaseAcquired()
     {
-        local.MembershipStatus.JoinDelay = reason;
-        if (reason is null)
-            _leaseAcquired.TrySetResult();
+        local.MembershipStatus.JoinDelay = null;
+        _leaseAcquired.TrySetResult();
     }
 
     private ReplicaSettings ReplicaSettings() =>

@@ -33,8 +33,11 @@ public sealed class ClusterParticipant(IClusterStore store, NodeParameters node,
     /// <summary>The agents that are reachable in the Akka cluster; null without remoting.</summary>
     public ReachableAgents? ReachableAgents { get; init; }
 
-    /// <summary>Called with the reason while joining waits for another node's lease, and with null when this node has its own.</summary>
-    public Action<string?>? JoinDelayed { get; init; }
+    /// <summary>Called with the reason while joining waits for another node's lease.</summary>
+    public Action<string>? JoinDelayed { get; init; }
+
+    /// <summary>Called each time this node has acquired its lease.</summary>
+    public Action? LeaseAcquired { get; init; }
 
     public IEnumerable<SingletonControllerFactory> Controllers { get; init; } = [];
 
@@ -133,7 +136,7 @@ public sealed class ClusterParticipant(IClusterStore store, NodeParameters node,
         {
             throw new AgentException(e.Message, e);
         }
-        JoinDelayed?.Invoke(null);
+        LeaseAcquired?.Invoke();
         // If another node had this name before, its lease may have had a higher incarnation.
         RaiseIncarnation(_record.Incarnation);
         if (_record.Incarnation <= _removedIncarnation)
