@@ -189,6 +189,19 @@ public abstract partial class SwitchContract
     });
 
     [SkippableFact]
+    public Task A_refresh_finds_a_port_that_was_just_deleted() => RunAsync(async bench =>
+    {
+        var ovs = await ConnectedAsync(bench);
+        await AddOpenAsync(bench, ovs, s_first);
+        bench.DelayUpdates();
+        bench.DeletePort(s_first.Name);
+
+        await ovs.RefreshPortsAsync(CancellationToken.None);
+
+        Assert.DoesNotContain(s_first.Name, ovs.Ports.Keys);
+    });
+
+    [SkippableFact]
     public Task Ports_keep_their_numbers_over_a_restart_of_ovs_vswitchd_and_are_known_to_the_next_agent() => RunAsync(async bench =>
     {
         var ovs = await ConnectedAsync(bench);

@@ -23,6 +23,8 @@ internal sealed class AttachmentCheck(
             return CniErrors.UnknownContainer(attachment, request.Configuration.VirtualNetwork ?? request.Configuration.Network, request.Correlation);
         if (!port.Request!.Sandbox.IsSameNamespace(sandbox.Ref))
             return CniErrors.AttachedDifferently(attachment, "its network namespace has changed", request.Correlation);
+        if (!await TryRefreshPortsAsync(cancellationToken))
+            return CniErrors.TryAgainLater($"{attachment} can't be checked: Open vSwitch's database does not answer", request.Correlation);
         var differences = new List<string>();
         if (reconciler.IsInSync)
             await CompareSwitchAsync(port, differences, cancellationToken);
@@ -60,6 +62,27 @@ internal sealed class AttachmentCheck(
     /// <returns>Why that failed, or null.</returns>
     public async Task<string?> RepairAsync(PortState port, CancellationToken cancellationToken) =>
         await links.RepairAsync([port], cancellationToken) ?? await gateway.RepairAsync(port, cancellationToken);
+
+    /// <summary>Fetches the changes to ports that Open vSwitch has not reported yet; false if it does not answer in time.</summary>
+    private async Task<bool> TryRefreshPortsAsync(CancellationToken cancellationToken)
+    {
+        using var deadline = new CancellationTokenSource(PassTimeout, time);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellationToken);
+        try
+        {
+            await ovs.RefreshPortsAsync(linked.Token);
+            return true;
+        }
+        catch (SwitchException)
+        {
+            // The session is lost. The check then waits for the reconciler, which reconnects and reads all ports.
+            return true;
+        }
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+        {
+            return false;
+        }
+    }
 
     /// <summary>Waits for one reconcile pass; false if it does not end in time. A fault that the pass repairs is no reason to replace the pod.</summary>
     private async Task<bool> TryReconcileAsync(PortState port, CancellationToken cancellationToken)

@@ -55,6 +55,9 @@ public interface ISwitch
     /// </summary>
     Action? FlowsChangedExternally { get; set; }
 
+    /// <summary>Completes when <see cref="Ports"/> has every change that other programs committed before this call.</summary>
+    Task RefreshPortsAsync(CancellationToken cancellationToken);
+
     /// <summary>Reads the <see cref="DesiredPort.Record"/> of each of Fabric's ports on a bridge. Works without <see cref="ConnectAsync"/>.</summary>
     Task<ImmutableArray<string>> ReadPortRecordsAsync(string bridge, CancellationToken cancellationToken);
 

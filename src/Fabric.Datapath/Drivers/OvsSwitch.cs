@@ -59,6 +59,8 @@ public sealed class OvsSwitch(string database, string runDirectory, TimeProvider
 
     public ImmutableSortedDictionary<NodeName, BfdStatus> BfdSessions => _database.Ports?.BfdSessions ?? ImmutableSortedDictionary<NodeName, BfdStatus>.Empty;
 
+    public Task RefreshPortsAsync(CancellationToken cancellationToken) => _database.RefreshAsync(cancellationToken);
+
     public Task<ImmutableArray<string>> ReadPortRecordsAsync(string bridge, CancellationToken cancellationToken) =>
         _database.ReadPortRecordsAsync(bridge, cancellationToken);
 

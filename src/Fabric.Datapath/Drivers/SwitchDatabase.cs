@@ -61,6 +61,12 @@ internal sealed class SwitchDatabase(string database, TimeProvider time)
             throw new SwitchException($"set up bridge {Bridge.Bridge}", fault, isTransient: true);
     }
 
+    public Task RefreshAsync(CancellationToken cancellationToken) => RunAsync("read the bridge's ports", async db =>
+    {
+        await db.RefreshAsync(cancellationToken);
+        Drain();
+    });
+
     public async Task<ImmutableArray<string>> ReadPortRecordsAsync(string bridge, CancellationToken cancellationToken)
     {
         try

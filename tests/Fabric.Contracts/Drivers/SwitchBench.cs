@@ -29,6 +29,9 @@ public abstract class SwitchBench
     /// <summary>As <c>ovs-vsctl del-port</c>.</summary>
     public abstract void DeletePort(InterfaceName name);
 
+    /// <summary>Delays the database's updates. They arrive at the latest before the answer to a switch's next request.</summary>
+    public abstract void DelayUpdates();
+
     public abstract bool HasPort(InterfaceName name);
 
     public abstract void StopVswitchd();

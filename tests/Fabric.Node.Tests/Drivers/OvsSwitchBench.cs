@@ -9,10 +9,11 @@ namespace Fabric.Node.Tests;
 internal sealed class OvsSwitchBench(ScratchOvs ovs) : SwitchBench, IAsyncDisposable
 {
     private readonly List<OvsSwitch> _switches = [];
+    private readonly OvsdbRelay _relay = new(ovs);
 
     public override ISwitch NewSwitch()
     {
-        var made = new OvsSwitch(ovs.Endpoint, ovs.RunFolder, TimeProvider.System, new CallbackLogger(notice => Assert.Fail(notice)));
+        var made = new OvsSwitch(_relay.Endpoint, ovs.RunFolder, TimeProvider.System, new CallbackLogger(notice => Assert.Fail(notice)));
         _switches.Add(made);
         return made;
     }
@@ -28,6 +29,8 @@ internal sealed class OvsSwitchBench(ScratchOvs ovs) : SwitchBench, IAsyncDispos
     public override void AddGroup(uint id) => ovs.Ofctl("add-group", Bridge.Bridge, $"group_id={id},type=all,bucket=output:9");
 
     public override void DeletePort(InterfaceName name) => ovs.Vsctl("del-port", name.Value);
+
+    public override void DelayUpdates() => _relay.HoldUntilNextRequest();
 
     public override bool HasPort(InterfaceName name) =>
         ovs.Vsctl("--no-wait", "list-ports", Bridge.Bridge).Split('\n').Contains(name.Value);
@@ -45,5 +48,6 @@ internal sealed class OvsSwitchBench(ScratchOvs ovs) : SwitchBench, IAsyncDispos
     {
         foreach (var made in _switches)
             await made.DisposeAsync();
+        await _relay.DisposeAsync();
     }
 }

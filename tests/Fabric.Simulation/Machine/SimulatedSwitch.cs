@@ -73,6 +73,14 @@ internal sealed class SimulatedSwitch : ISwitch
 
     public Task CompleteFlowRestoreAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
+    public async Task RefreshPortsAsync(CancellationToken cancellationToken)
+    {
+        await StepAsync("refresh ports", cancellationToken);
+        RequireDatabase("refresh ports");
+        Refresh();
+        Changed?.Invoke();
+    }
+
     public async Task<ImmutableArray<string>> ReadPortRecordsAsync(string bridge, CancellationToken cancellationToken)
     {
         await StepAsync("read port records", cancellationToken);

@@ -34,6 +34,11 @@ internal sealed class SimulatedSwitchBench : SwitchBench
 
     public override void DeletePort(InterfaceName name) => _machine.Switch.TakeAway(name.Value);
 
+    public override void DelayUpdates()
+    {
+        // The simulated updates are always late.
+    }
+
     public override bool HasPort(InterfaceName name) => _machine.Switch.Rows.ContainsKey(name.Value);
 
     public override void StopVswitchd() => _machine.Switch.Stop();

@@ -53,6 +53,10 @@ public sealed class OpenVSwitchDatabase : IAsyncDisposable
         }
     }
 
+    /// <summary>Completes when <see cref="Monitor"/> has every commit that any client made before this call.</summary>
+    /// <remarks>ovsdb-server sends a client's pending updates before it reads that client's next request, so one round trip is enough.</remarks>
+    public Task RefreshAsync(CancellationToken cancellation = default) => Client.EchoAsync(cancellation);
+
     /// <summary>
     /// Commits the transaction and returns its <c>next_cfg</c> value for <see cref="WaitAppliedAsync"/>. The rows are
     /// in <see cref="Monitor"/> when this completes.

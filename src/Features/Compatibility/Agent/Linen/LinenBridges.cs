@@ -69,6 +69,8 @@ public sealed class LinenBridges(Func<OpenVSwitchDatabase?> database, string dat
                 throw new SwitchException($"join bridge {bridge}",
                     $"{bridge} has the node's own address {nodeAddress}, which would be cut off: name another ovsBridge", isTransient: false);
             }
+            // An operator may have created or deleted the bridge a moment ago.
+            await db.RefreshAsync(cancellationToken);
             if (!db.View.Bridges.ContainsKey(bridge))
                 await db.EnsureBridgeAsync(new BridgeSpec(bridge, datapathType) { FailMode = "standalone", ExternalIds = s_createdIds }, cancellationToken);
             await MutateAsync(db, bridge, OvsdbMutation.SetPairs("external_ids", Pair(RequirementKey + attachment, requirement.ToString())), cancellationToken);

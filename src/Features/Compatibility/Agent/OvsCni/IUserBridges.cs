@@ -8,7 +8,7 @@ namespace Fabric.Compatibility.Agent;
 /// <summary>The node's operations on user-managed bridges. They affect only the ports of its own pods.</summary>
 /// <remarks>
 /// Used from the event loop; calls complete on it. Every call is idempotent. Failures are <see cref="SwitchException"/>. In every call, <c>database</c> is
-/// the OVSDB endpoint, or empty for the agent's own Open vSwitch. Each database is connected on first use.
+/// the OVSDB endpoint, or empty for the agent's own Open vSwitch. Each database is connected on first use. A call sees what other programs committed before it.
 /// </remarks>
 public interface IUserBridges
 {

@@ -221,13 +221,14 @@ public sealed class OvsUserBridges(string defaultEndpoint, NodeName node, TimePr
     /// </summary>
     private Task<T> RunLockedAsync<T>(
         string database, string operation, Func<OpenVSwitchDatabase, WatchedBridges, Task<T>> work, CancellationToken cancellationToken) =>
-        RunAsync(database, operation, async (db, watched) =>
+        RunConnectedAsync(database, operation, async (db, watched) =>
         {
             var (previous, done) = (watched.LastChange, new TaskCompletionSource());
             watched.LastChange = done.Task;
             try
             {
                 await previous;
+                await db.RefreshAsync(cancellationToken);
                 return await work(db, watched);
             }
             finally
@@ -236,7 +237,16 @@ public sealed class OvsUserBridges(string defaultEndpoint, NodeName node, TimePr
             }
         }, cancellationToken);
 
-    private async Task<T> RunAsync<T>(
+    /// <summary>Runs an operation on current rows. Others write to these bridges too, and the monitor learns of their commits with a delay.</summary>
+    private Task<T> RunAsync<T>(
+        string database, string operation, Func<OpenVSwitchDatabase, WatchedBridges, Task<T>> work, CancellationToken cancellationToken) =>
+        RunConnectedAsync(database, operation, async (db, watched) =>
+        {
+            await db.RefreshAsync(cancellationToken);
+            return await work(db, watched);
+        }, cancellationToken);
+
+    private async Task<T> RunConnectedAsync<T>(
         string database, string operation, Func<OpenVSwitchDatabase, WatchedBridges, Task<T>> work, CancellationToken cancellationToken)
     {
         var server = database.Length > 0 ? $"Open vSwitch at {database}" : "Open vSwitch";

@@ -26,13 +26,14 @@ public abstract class UserBridgeBench
     /// <summary>Sets a mirror's output port by hand.</summary>
     public abstract void SetOutput(string mirror, InterfaceName port);
 
+    /// <summary>Delays the database's updates. They arrive at the latest before the answer to an agent's next request.</summary>
+    public abstract void DelayUpdates();
+
     /// <summary>The bridge that has the port, and its VLAN; null if there is no such port.</summary>
     public abstract (string Bridge, int? Tag)? Find(InterfaceName port);
 
     /// <summary>Fails the test if <paramref name="condition"/> does not hold in time.</summary>
-    public abstract Task EventuallyAsync(Func<Task<bool>> condition, string what);
-
-    public Task EventuallyAsync(Func<bool> condition, string what) => EventuallyAsync(() => Task.FromResult(condition()), what);
+    public abstract Task EventuallyAsync(Func<bool> condition, string what);
 
     /// <summary>A pod's access port; <paramref name="number"/> makes everything its own.</summary>
     public static DesiredUserPort Port(int number, string bridge = Bridge) => new(

@@ -62,6 +62,20 @@ public abstract class UserBridgesContract
     });
 
     [SkippableFact]
+    public Task A_call_sees_what_others_have_just_committed() => RunAsync(async bench =>
+    {
+        var bridges = await KeptAsync(bench, s_first);
+
+        bench.DelayUpdates();
+        bench.AddBridge("fabt-br2");
+        Assert.Contains("fabt-br2", (await bridges.ReadAsync("", default)).Keys);
+
+        bench.DelayUpdates();
+        bench.ChangeTag(s_first.Name, 7);
+        Assert.Equal([s_first.Attachment], (await bridges.EnsurePortsAsync("", () => [s_first], default)).Select(r => r.Attachment));
+    });
+
+    [SkippableFact]
     public Task A_missing_bridge_is_a_fault_of_its_ports_alone() => RunAsync(async bench =>
     {
         var lost = UserBridgeBench.Port(3, "fabt-br9");
@@ -116,7 +130,7 @@ public abstract class UserBridgesContract
         await bridges.UpdateMirrorsAsync("", Change(s_first, [s_producer]), default);
         bench.AddMirror("new");
         bench.SetOutput(s_producer.Name, s_second.Name);
-        await bench.EventuallyAsync(async () => await MirrorsAsync(bridges) == "mirror-1 from fabtu1 to fabtu2, new", "the changes are seen");
+        Assert.Equal("mirror-1 from fabtu1 to fabtu2, new", await MirrorsAsync(bridges));
 
         await bridges.EnsurePortsAsync("", () => [s_first, s_second], default);
         await bridges.PrunePortsAsync("", _ => true, default);
@@ -137,7 +151,7 @@ public abstract class UserBridgesContract
         Assert.Equal(All, await MirrorsAsync(bridges));
 
         bench.DeletePort(second.Name);
-        await bench.EventuallyAsync(async () => await MirrorsAsync(bridges) != All, "the deletion is seen");
+        Assert.NotEqual(All, await MirrorsAsync(bridges));
         await bridges.EnsurePortsAsync("", () => [s_first, second], default);
         Assert.Equal(All, await MirrorsAsync(bridges));
 

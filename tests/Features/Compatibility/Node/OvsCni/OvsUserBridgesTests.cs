@@ -34,10 +34,11 @@ public sealed class OvsUserBridgesTests : UserBridgesContract
     {
         private readonly NetworkNamespace _host = NetworkNamespace.Open(ovs.Namespace.NetnsPath);
         private readonly List<OvsUserBridges> _made = [];
+        private readonly OvsdbRelay _relay = new(ovs);
 
         public override IUserBridges NewBridges()
         {
-            var made = new OvsUserBridges(ovs.Endpoint, new NodeName("node-a"), TimeProvider.System, _host);
+            var made = new OvsUserBridges(_relay.Endpoint, new NodeName("node-a"), TimeProvider.System, _host);
             _made.Add(made);
             return made;
         }
@@ -58,6 +59,8 @@ public sealed class OvsUserBridgesTests : UserBridgesContract
         public override void SetOutput(string mirror, InterfaceName port) =>
             ovs.Vsctl("set", "Mirror", mirror, $"output_port={ovs.Vsctl("get", "Port", port.Value, "_uuid").Trim()}");
 
+        public override void DelayUpdates() => _relay.HoldUntilNextRequest();
+
         public override (string Bridge, int? Tag)? Find(InterfaceName port)
         {
             var bridge = ovs.Vsctl("list-br").Split('\n', StringSplitOptions.RemoveEmptyEntries)
@@ -66,12 +69,13 @@ public sealed class OvsUserBridgesTests : UserBridgesContract
                 : (bridge, int.TryParse(ovs.Vsctl("get", "Port", port.Value, "tag").Trim(), CultureInfo.InvariantCulture, out var tag) ? tag : null);
         }
 
-        public override Task EventuallyAsync(Func<Task<bool>> condition, string what) => LabWait.UntilAsync(condition, what);
+        public override Task EventuallyAsync(Func<bool> condition, string what) => LabWait.UntilAsync(() => Task.FromResult(condition()), what);
 
         public async ValueTask DisposeAsync()
         {
             foreach (var made in _made)
                 await made.DisposeAsync();
+            await _relay.DisposeAsync();
             _host.Dispose();
         }
     }

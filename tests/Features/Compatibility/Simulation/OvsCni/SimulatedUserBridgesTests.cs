@@ -52,13 +52,18 @@ public sealed class SimulatedUserBridgesTests : UserBridgesContract
         public override void SetOutput(string mirror, InterfaceName port) =>
             _machine.UserBridges.Mirrors.Single(m => m.Name == mirror).Output = port.Value;
 
+        public override void DelayUpdates()
+        {
+            // The simulated bridges keep no copy of the database.
+        }
+
         public override (string Bridge, int? Tag)? Find(InterfaceName port) =>
             _machine.UserBridges.Rows.TryGetValue(port, out var row) ? (row.Made.Port.Bridge, row.Tag) : null;
 
-        public override async Task EventuallyAsync(Func<Task<bool>> condition, string what)
+        public override async Task EventuallyAsync(Func<bool> condition, string what)
         {
             var began = _run.Loop.Now;
-            while (!await condition())
+            while (!condition())
             {
                 Assert.True(_run.Loop.Now - began < TimeSpan.FromMinutes(1), $"in vain: {what}");
                 await Task.Delay(TimeSpan.FromMilliseconds(5), Process.Time);
