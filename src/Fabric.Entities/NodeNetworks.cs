@@ -65,9 +65,7 @@ public sealed class NodeNetworks : IEntity<NodeNetworks.State>
         public sealed record Left : Reply;
     }
 
-    /// <param name="LastAssignedZone">
-    /// The zone of the network that was joined or updated last. The next search starts after it, to avoid reusing a freed zone soon.
-    /// </param>
+    /// <param name="LastAssignedZone">The zone that was allocated last. The next search starts after it, to avoid reusing a freed zone soon.</param>
     public sealed record State(ImmutableSortedDictionary<NetworkName, NetworkEvent.NetworkJoined> Networks,
         [property: JsonPropertyName("lastGiven")] int LastAssignedZone);
 
@@ -98,7 +96,8 @@ public sealed class NodeNetworks : IEntity<NodeNetworks.State>
 
     public State Evolve(State state, IEvent e) => e switch
     {
-        NetworkEvent.NetworkJoined joined => new State(state.Networks.SetItem(joined.Network, joined), joined.ConntrackZone),
+        NetworkEvent.NetworkJoined joined => new State(state.Networks.SetItem(joined.Network, joined),
+            IsZoneInUse(state, joined.ConntrackZone) ? state.LastAssignedZone : joined.ConntrackZone),
         NetworkEvent.NetworkLeft left => state with { Networks = state.Networks.Remove(left.Network) },
         _ => throw new UnreachableException(e.ToString()),
     };
@@ -130,6 +129,8 @@ public sealed class NodeNetworks : IEntity<NodeNetworks.State>
         return Decision.AcceptAndReply(new Reply.Joined(),
             new NetworkEvent.NetworkJoined(join.Network, join.Vni, zone, join.Subnets, join.Blocks, uplink, join.IsRouted, existing?.Transits));
     }
+
+    private static bool IsZoneInUse(State state, int zone) => state.Networks.Values.Any(n => n.ConntrackZone == zone);
 
     private static int? AllocateZone(State state, int? preferred)
     {

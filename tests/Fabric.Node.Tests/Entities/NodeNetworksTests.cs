@@ -63,6 +63,16 @@ public sealed class NodeNetworksTests
     }
 
     [Fact]
+    public void A_change_to_an_older_network_does_not_make_a_released_zone_the_next_one()
+    {
+        Assert.Equal((2, 3), (Joined("blue").ConntrackZone, Joined("red").ConntrackZone));
+        _networks.Events(new Command.Leave(new NetworkName("red"), "its last pod is gone"));
+        Assert.Equal(2, Joined("blue", "10.9.0.64/26").ConntrackZone);
+
+        Assert.Equal(4, Joined("green").ConntrackZone);
+    }
+
+    [Fact]
     public void Routed_networks_share_a_zone_and_no_isolated_one_has_it()
     {
         Assert.Equal(2, Joined("alone").ConntrackZone);
