@@ -80,9 +80,13 @@ public sealed partial class AddressAssignments
         if (candidates is { IsEmpty: true })
             return "its Service has externalTrafficPolicy Local, and no eligible node has an endpoint";
         var possible = state.Nodes.Where(n => candidates?.Contains(n) != false).ToList();
+        if (possible.Count == 0)
+        {
+            var reasons = state.Ineligible.Where(n => candidates?.Contains(n.Key) != false).DistinctBy(n => n.Value).Take(MaxNamed);
+            return NoNodeReason + string.Concat(reasons.Select(n => $"; node {n.Key}: {n.Value}"));
+        }
         var named = string.Join(", ", possible.Take(MaxNamed).Select(n => $"{n} ({state.Failed[n].Reason})"));
-        return possible.Count == 0 ? NoNodeReason
-            : $"every eligible node has failed: {named}{(possible.Count > MaxNamed ? $" and {possible.Count - MaxNamed} more" : "")}";
+        return $"every eligible node has failed: {named}{(possible.Count > MaxNamed ? $" and {possible.Count - MaxNamed} more" : "")}";
     }
 
     private static bool IsSame(ImmutableArray<NodeName>? a, ImmutableArray<NodeName>? b) =>

@@ -61,8 +61,17 @@ public sealed class AddressAssignmentsTests
         Sync("a", "192.0.2.1");
         Assert.Equal("node b may announce virtual IPs; node a may not announce virtual IPs: it is drained; "
             + "node b announces 192.0.2.1: node a is no longer eligible: it is drained", Sync("b", "192.0.2.1", a: "it is drained"));
-        Assert.Equal("node b may not announce virtual IPs: no longer a member; no node announces 192.0.2.1: no node is eligible to announce it",
-            Sync("", "192.0.2.1", a: "it is drained"));
+        Assert.Equal("node b may not announce virtual IPs: no longer a member; no node announces 192.0.2.1: "
+            + "no node is eligible to announce it; node a: it is drained", Sync("", "192.0.2.1", a: "it is drained"));
+    }
+
+    [Fact]
+    public void An_address_whose_only_endpoint_is_on_a_drained_node_names_that_node()
+    {
+        Sync("b", "192.0.2.1@a 2001:db8::1@c", a: "it is drained");
+
+        Assert.Equal("no node is eligible to announce it; node a: it is drained", _state.ByAddress[IpAddress.Parse("192.0.2.1")].Reason);
+        Assert.Equal("no node is eligible to announce it", _state.ByAddress[IpAddress.Parse("2001:db8::1")].Reason);
     }
 
     [Fact]
