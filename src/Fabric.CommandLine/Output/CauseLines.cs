@@ -20,9 +20,8 @@ public static class CauseLines
 
     public static string Format(CauseLink link, DateTimeOffset now)
     {
-        // For these streams of the cluster store, also show the event's number in the stream. It is the same on all nodes, unlike the journal's #.
-        var cluster = link.Entity.Kind is "membership" or "mesh" or "podcidr" or "networks" or "addresses" or "address-places"
-            ? string.Create(CultureInfo.InvariantCulture, $" event {link.SequenceNr}") : "";
+        // Unlike the journal's #, this number identifies the event on every node.
+        var cluster = link.IsClusterEvent ? string.Create(CultureInfo.InvariantCulture, $" event {link.SequenceNr}") : "";
         return $"{Humanize.Time(link.Time, now)}  {Humanize.ShortIds(link.Text)}  ({Humanize.ShortIds(link.Entity.Value)}{cluster}, #{link.Ordering}"
             + $"{(link.Object is { } o ? $", {FormatObject(o)}" : "")}{(link.Correlation == CorrelationId.None ? "" : $", request {link.Correlation}")})";
     }

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
 using Fabric.Messages;
 
 namespace Fabric.History;
@@ -28,10 +29,15 @@ public sealed record CauseChain(ImmutableArray<CauseLink> Links, string? Missing
 public sealed record CauseLink(
     long Ordering, DateTimeOffset Time, PersistenceId Entity, long SequenceNr, string Text, CorrelationId Correlation, ObjectRef? Object)
 {
+    /// <summary>Whether the event is from the cluster store. Its <see cref="SequenceNr"/> is then the same on all nodes.</summary>
+    [JsonIgnore]
+    public bool IsClusterEvent { get; private init; }
+
     public static CauseLink Of(RecordedEvent e) => e.Event is IObservedEvent observed
         ? new CauseLink(e.Ordering, (observed as ClusterEventObserved)?.Hlc.Time
             ?? e.Envelope.WallTime, observed.Source, observed.SequenceNr, observed.Description,
             e.Envelope.Correlation, e.Envelope.ObjectRef)
+        { IsClusterEvent = observed is ClusterEventObserved }
         : new CauseLink(e.Ordering, e.Envelope.WallTime, e.Envelope.Stream, e.Envelope.SequenceNr, e.Event.Describe(), e.Envelope.Correlation,
             e.Envelope.ObjectRef);
 }
