@@ -41,8 +41,10 @@ internal sealed partial class ClusterCollector(Kubectl kubectl, SupportBundle bu
         if (!installation.IsInstalled)
             throw new CommandException(ExitCode.Unreachable,
                 $"the cluster has no DaemonSet {AgentPods.Namespace}/fabric-node: choose another --context, or use --local on a node");
-        ClusterNode[] nodes = [.. (await ClusterNode.ListAsync(api, nodeNames, cancellationToken))
-            .Where(node => node.AgentPod is not null || nodeNames.Length > 0)];
+        var selected = await ClusterNode.ListAsync(api, nodeNames, cancellationToken);
+        foreach (var node in selected.Where(node => node.AgentPod is null))
+            bundle.ReportMissing(node.Name, $"it has no agent pod: run fabric {SupportBundleCommand.Name} --local on that node");
+        ClusterNode[] nodes = [.. selected.Where(node => node.AgentPod is not null)];
         ProgressLine.WriteMessage("Collecting objects and logs");
         await CollectObjectsAsync();
         var pods = await api.ListAsync(ControlPlanePod.Resource, new ObjectQuery(AgentPods.Namespace), 0, null, null, cancellationToken);
@@ -58,7 +60,7 @@ internal sealed partial class ClusterCollector(Kubectl kubectl, SupportBundle bu
                 Interlocked.Increment(ref complete);
             ProgressLine.WriteMessage($"Collected {node.Name} ({Interlocked.Increment(ref done)} of {nodes.Length})");
         });
-        return complete == nodes.Length;
+        return complete == (nodeNames.Length > 0 ? selected.Length : nodes.Length);
     }
 
     private async Task CollectObjectsAsync()
@@ -112,8 +114,6 @@ internal sealed partial class ClusterCollector(Kubectl kubectl, SupportBundle bu
 
     private Task<bool> CollectNodeAsync(ClusterNode node, Installation installation) => TryAsync(node.Name, async () =>
     {
-        if (node.AgentPod is null)
-            throw new CommandException(ExitCode.Unreachable, $"it has no agent pod: run fabric {SupportBundleCommand.Name} --local on that node");
         if (node.IsKubeletUnresponsive)
             throw new CommandException(ExitCode.Unreachable, "its kubelet has stopped reporting");
         var archive = Path.Combine(bundle.ScratchFolder, $"{node.Name}.tar.gz");

@@ -142,8 +142,11 @@ public sealed partial class CheckTests(CheckLab lab) : IClassFixture<CheckLab>
             Assert.All(lab.Nodes, node => Assert.Contains($"nodes/{node.Name}/{file}\n", files, StringComparison.Ordinal));
         Assert.Contains("cluster/services.json", files, StringComparison.Ordinal);
         // The DaemonSet does not select a Node without labels.
-        Assert.Matches("(?s)idle: it has no agent pod.*exit code 3", _manual.Shell("""
+        Assert.Contains("missing: idle: it has no agent pod", _manual.Shell("""
             echo '{"apiVersion": "v1", "kind": "Node", "metadata": {"name": "idle"}}' | kubectl create -f -
+            kubectl fabric support-bundle all.tar.gz
+            """), StringComparison.Ordinal);
+        Assert.Matches("(?s)idle: it has no agent pod.*exit code 3", _manual.Shell("""
             kubectl fabric --node idle support-bundle idle.tar.gz || echo "exit code $?"
             kubectl delete node idle
             """));
