@@ -44,8 +44,13 @@ public sealed class AttachmentSteps(
             if (!projection.State.Ports.TryGetValue(attachment, out var port) || port.Attempt != attempt || !port.IsDesired)
                 return;
             step = "sandbox";
-            using var sandbox = sandboxes.Acquire(attachment, port.Request!.Sandbox)
-                ?? throw new KernelException(RejectionCode.Sandbox, "open the namespace", "the CNI request ended before the pod was attached", false);
+            using var sandbox = sandboxes.Acquire(attachment, port.Request!.Sandbox);
+            if (sandbox is null)
+            {
+                // A repeated ADD may get this answer too. Its namespace is fine, so it only has to try again.
+                Tell(request, new Port.Command.PlumbFailed(attempt, step, RejectionCode.Unavailable, "the CNI request ended before the pod was attached"));
+                return;
+            }
             step = "interface";
             var link = LinkRequestFor(port);
             // A pod on a provider network receives packets up to the LAN's MTU, but its packets to remote pods must fit the tunnels.

@@ -219,6 +219,8 @@ internal sealed class RunningCore(IServiceProvider services)
 {
     public NodeProjection Fold { get; } = services.GetRequiredService<NodeProjection>();
 
+    public IEntityHost Host { get; } = services.GetRequiredService<IEntityHost>();
+
     public Reconciler Reconciler { get; } = services.GetRequiredService<Reconciler>();
 
     public AgentReadiness Readiness { get; } = services.GetRequiredService<AgentReadiness>();
