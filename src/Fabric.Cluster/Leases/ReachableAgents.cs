@@ -24,18 +24,19 @@ public sealed class ReachableAgents(TimeProvider time)
     private IReadOnlySet<string>? _reachable;
     private long _watchingSince;
     private bool _isSelfReachable;
-    private bool _isLeaderWatching;
+    private NodeName? _watchingLeader;
 
     /// <summary>Raised when reachability, or the leader's monitoring of it, may have changed.</summary>
     public ChangeSignal Changed { get; } = new();
 
     /// <summary>Whether this node may use a long lease: its agent is reachable, and the leader monitors reachability.</summary>
+    /// <remarks>The leader must be reachable too. On the other side of a partition, it would shorten the lease even if this side is the majority.</remarks>
     public bool AllowsLongLease
     {
         get
         {
             lock (_gate)
-                return _isSelfReachable && _isLeaderWatching;
+                return _isSelfReachable && _watchingLeader is { } leader && _reachable?.Contains(leader.Value) != false;
         }
     }
 
@@ -75,14 +76,15 @@ public sealed class ReachableAgents(TimeProvider time)
         Changed.Raise();
     }
 
-    /// <summary>Records whether the leader monitors reachability, according to the singleton lease.</summary>
-    internal void SetLeaderWatching(bool isLeaderWatching)
+    /// <summary>Records who leads, and whether it monitors reachability, according to the singleton lease.</summary>
+    internal void SetLeader(SingletonLeaseRecord leader)
     {
+        NodeName? watchingLeader = leader.MonitorsReachability ? leader.Node : null;
         lock (_gate)
         {
-            if (_isLeaderWatching == isLeaderWatching)
+            if (_watchingLeader == watchingLeader)
                 return;
-            _isLeaderWatching = isLeaderWatching;
+            _watchingLeader = watchingLeader;
         }
         Changed.Raise();
     }

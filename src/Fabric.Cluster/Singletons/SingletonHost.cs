@@ -158,7 +158,7 @@ public sealed class SingletonHost(IClusterStore store, ClusterSettings settings,
     private SingletonLeaseRecord BuildLeaseRecord()
     {
         var record = self with { StoreFault = _storeFault, MonitorsReachability = reachability is { IsWatching: true } };
-        reachability?.SetLeaderWatching(record.MonitorsReachability);
+        reachability?.SetLeader(record);
         return record;
     }
 
@@ -169,7 +169,7 @@ public sealed class SingletonHost(IClusterStore store, ClusterSettings settings,
             .Select(o => SingletonLeaseRecord.TryDecode(o.Lease.Value.Span)).FirstOrDefault();
         // Keep the previous value while there is no leader, because the next one usually reports the same.
         if (holder is not null)
-            reachability?.SetLeaderWatching(holder.MonitorsReachability);
+            reachability?.SetLeader(holder);
         ReportFaults(holder?.StoreFault is { } fault ? $"the leader, node {holder.Node}, can't write to the cluster store: {fault}" : null);
         return holder;
     }

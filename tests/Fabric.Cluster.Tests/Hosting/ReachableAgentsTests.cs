@@ -86,6 +86,23 @@ public sealed class ReachableAgentsTests
     });
 
     [Fact]
+    public void A_leader_on_the_smaller_side_of_a_partition_marks_no_running_node_unreachable() => SimulatedLoop.Run(async time =>
+    {
+        var (nodes, runs) = await StartAsync(time);
+        var leader = nodes.Single(n => n.IsHolder);
+        var majority = nodes.Where(n => n != leader).ToArray();
+        var before = leader.Members!.Members.Values.Select(m => (m.Node, m.State, m.Since)).ToArray();
+
+        Hear(majority, majority);
+        leader.Heard!.Update(isSelfReachable: false, FrozenSet.Create(leader.Name.Value));
+        await Task.Delay(TimeSpan.FromMinutes(5), time);
+
+        Assert.True(leader.IsHolder);
+        Assert.Equal(before, leader.Members!.Members.Values.Select(m => (m.Node, m.State, m.Since)));
+        await StopAsync(nodes, runs);
+    });
+
+    [Fact]
     public void All_nodes_use_short_leases_while_the_leader_does_not_monitor_reachability() => SimulatedLoop.Run(async time =>
     {
         var (nodes, runs) = await StartAsync(time);
