@@ -37,7 +37,7 @@ SHARED := src/Fabric.Messages src/Fabric.Actors src/Fabric.Kubernetes src/Fabric
 	src/Fabric.CommandLine src/Features
 # One file, compiled ahead (PublishReadyToRun in the projects). It runs on the .NET runtime in the folder dotnet beside it, which image and
 # package bring along, and where there is none on the machine's.
-PUBLISH := -c Release -v q --nologo $(TARGET) --self-contained false -p:PublishDocumentationFiles=false \
+PUBLISH := -c Release -v q --nologo $(TARGET) --no-self-contained -p:PublishDocumentationFiles=false \
   -p:AppHostRelativeDotNet=dotnet '-p:AppHostDotNetSearch="AppRelative;EnvironmentVariable;Global"'
 # The agent is native code, which takes minutes to compile. NATIVE=0 builds it sooner, for the .NET runtime, on which it is slower and larger.
 # make test chooses that by default.
