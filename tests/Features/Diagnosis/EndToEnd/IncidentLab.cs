@@ -3,6 +3,9 @@ using Fabric.EndToEnd.Model;
 
 namespace Fabric.EndToEnd.Incidents;
 
+[CollectionDefinition(nameof(IncidentLab))]
+public sealed class IncidentLabFixture : ICollectionFixture<IncidentLab>;
+
 /// <summary>Two nodes, of which the second has kube-proxy, with an external server and pools of virtual IPs.</summary>
 public class IncidentLab : DomainLab
 {

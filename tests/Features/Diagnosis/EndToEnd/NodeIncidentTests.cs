@@ -11,7 +11,7 @@ namespace Fabric.EndToEnd.Incidents;
 public sealed class NodeIncidentTests(IncidentLab lab, ITestOutputHelper output) : IncidentTestBase(lab, output)
 {
     [SkippableFact]
-    public Task A_firewall_of_the_node_drops_it() => PlayAsync(async (scene, why) =>
+    public Task A_firewall_of_the_node_drops_it() => PlayAsync(Ipv6Behind.KubeProxy, async (scene, why) =>
     {
         CallExternal(scene);
         await why.WorksAsync();
@@ -27,7 +27,7 @@ public sealed class NodeIncidentTests(IncidentLab lab, ITestOutputHelper output)
     });
 
     [SkippableFact]
-    public Task An_external_firewall_rejects_the_egress_IP() => PlayAsync(async (scene, why) =>
+    public Task An_external_firewall_rejects_the_egress_IP() => PlayAsync(Ipv6Behind.Fabric, async (scene, why) =>
     {
         CallExternal(scene);
         await why.WorksAsync();
@@ -52,7 +52,7 @@ public sealed class NodeIncidentTests(IncidentLab lab, ITestOutputHelper output)
 
     /// <remarks>Modelled on flannel-io/flannel#871.</remarks>
     [SkippableFact]
-    public Task A_firewall_drops_the_tunnels_packets() => PlayAsync(async (scene, why) =>
+    public Task A_firewall_drops_the_tunnels_packets() => PlayAsync(Ipv6Behind.Fabric, async (scene, why) =>
     {
         await why.WorksAsync();
         FilterUnderlay(scene, "udp dport 4789 drop");
@@ -67,7 +67,7 @@ public sealed class NodeIncidentTests(IncidentLab lab, ITestOutputHelper output)
     }, isExclusive: true);
 
     [SkippableFact]
-    public Task Two_nodes_are_cut_off_from_each_other() => PlayAsync(async (scene, why) =>
+    public Task Two_nodes_are_cut_off_from_each_other() => PlayAsync(Ipv6Behind.KubeProxy, async (scene, why) =>
     {
         await why.WorksAsync();
         FilterUnderlay(scene, $"ip daddr {scene.Near.Lab.Address} drop");
@@ -83,7 +83,8 @@ public sealed class NodeIncidentTests(IncidentLab lab, ITestOutputHelper output)
 
     /// <remarks>Modelled on aws/amazon-vpc-cni-k8s#356.</remarks>
     [SkippableFact]
-    public Task The_underlay_loses_large_packets() => PlayAsync(async (scene, why) =>
+    [Trait("Datapath", "both")]
+    public Task The_underlay_loses_large_packets() => PlayAsync(Ipv6Behind.Fabric, async (scene, why) =>
     {
         var connect = scene.TryAsync;
         scene.TryAsync = async () => await connect()
@@ -101,7 +102,8 @@ public sealed class NodeIncidentTests(IncidentLab lab, ITestOutputHelper output)
     }, isExclusive: true);
 
     [SkippableFact]
-    public Task A_node_dies() => PlayAsync(async (scene, why) =>
+    [Trait("Tier", "release")]
+    public Task A_node_dies() => PlayAsync(Ipv6Behind.KubeProxy, async (scene, why) =>
     {
         await why.WorksAsync();
         scene.Lab.Underlay.SetConnected(scene.Far.Lab, connected: false);
@@ -118,7 +120,7 @@ public sealed class NodeIncidentTests(IncidentLab lab, ITestOutputHelper output)
     }, isExclusive: true);
 
     [SkippableFact]
-    public Task Open_vSwitch_stops() => PlayAsync(async (scene, why) =>
+    public Task Open_vSwitch_stops() => PlayAsync(Ipv6Behind.Fabric, async (scene, why) =>
     {
         // On the userspace datapath, Open vSwitch also carries the agent's own traffic, so only its node can tell at the time.
         await scene.DeletePodAsync("db-0");
@@ -142,7 +144,8 @@ public sealed class NodeIncidentTests(IncidentLab lab, ITestOutputHelper output)
 
     /// <remarks>Modelled on kubernetes/kubernetes#71261.</remarks>
     [SkippableFact]
-    public Task The_conntrack_table_is_full() => PlayAsync(async (scene, why) =>
+    [Trait("Datapath", "both")]
+    public Task The_conntrack_table_is_full() => PlayAsync(Ipv6Behind.KubeProxy, async (scene, why) =>
     {
         var (type, zone) = (scene.Far.Options["datapath-type"], (await scene.Far.StateAsync()).Bridge.Configured!.ConntrackZone);
         await why.WorksAsync();

@@ -11,7 +11,8 @@ namespace Fabric.EndToEnd.Incidents;
 public sealed class PolicyIncidentTests(IncidentLab lab, ITestOutputHelper output) : IncidentTestBase(lab, output)
 {
     [SkippableFact]
-    public Task A_new_policy_denies_the_pod_behind_a_Service() => PlayAsync(async (scene, why) =>
+    [Trait("Tier", "release")]
+    public Task A_new_policy_denies_the_pod_behind_a_Service() => PlayAsync(Ipv6Behind.Fabric, async (scene, why) =>
     {
         await why.WorksAsync();
         scene.PutPolicy("lock", "db");
@@ -22,7 +23,7 @@ public sealed class PolicyIncidentTests(IncidentLab lab, ITestOutputHelper outpu
     });
 
     [SkippableFact]
-    public Task A_rule_is_edited() => PlayAsync(async (scene, why) =>
+    public Task A_rule_is_edited() => PlayAsync(Ipv6Behind.Fabric, async (scene, why) =>
     {
         scene.PutPolicy("db", "db", From("web"));
         await why.WorksAsync();
@@ -32,7 +33,7 @@ public sealed class PolicyIncidentTests(IncidentLab lab, ITestOutputHelper outpu
     });
 
     [SkippableFact]
-    public Task The_allowing_policy_is_deleted() => PlayAsync(async (scene, why) =>
+    public Task The_allowing_policy_is_deleted() => PlayAsync(Ipv6Behind.Fabric, async (scene, why) =>
     {
         scene.PutPolicy("allow", "db", From("web"));
         scene.PutPolicy("lock", "db");
@@ -43,7 +44,7 @@ public sealed class PolicyIncidentTests(IncidentLab lab, ITestOutputHelper outpu
     });
 
     [SkippableFact]
-    public Task The_client_is_relabelled() => PlayAsync(async (scene, why) =>
+    public Task The_client_is_relabelled() => PlayAsync(Ipv6Behind.Fabric, async (scene, why) =>
     {
         scene.PutPolicy("db", "db", From("web"));
         await why.WorksAsync();
@@ -53,7 +54,7 @@ public sealed class PolicyIncidentTests(IncidentLab lab, ITestOutputHelper outpu
     });
 
     [SkippableFact]
-    public Task A_rollout_brings_pods_with_other_labels() => PlayAsync(async (scene, why) =>
+    public Task A_rollout_brings_pods_with_other_labels() => PlayAsync(Ipv6Behind.KubeProxy, async (scene, why) =>
     {
         scene.PutPolicy("db", "db", From("web"));
         await why.WorksAsync();
@@ -65,7 +66,7 @@ public sealed class PolicyIncidentTests(IncidentLab lab, ITestOutputHelper outpu
 
     /// <remarks>Modelled on kubernetes/kubernetes#47797.</remarks>
     [SkippableFact]
-    public Task The_namespace_loses_its_label() => PlayAsync(async (scene, why) =>
+    public Task The_namespace_loses_its_label() => PlayAsync(Ipv6Behind.KubeProxy, async (scene, why) =>
     {
         scene.PutPolicy("db", "db", "ingress: [{from: [{namespaceSelector: {matchLabels: {team: shop}}}]}]");
         await why.WorksAsync();
@@ -76,7 +77,7 @@ public sealed class PolicyIncidentTests(IncidentLab lab, ITestOutputHelper outpu
 
     /// <remarks>Modelled on application-stacks/runtime-component-operator#606.</remarks>
     [SkippableFact]
-    public Task A_rule_has_the_port_of_the_Service() => PlayAsync(async (scene, why) =>
+    public Task A_rule_has_the_port_of_the_Service() => PlayAsync(Ipv6Behind.Fabric, async (scene, why) =>
     {
         await why.WorksAsync();
         scene.PutPolicy("web", "web", "policyTypes: [Egress], egress: [{ports: [{port: 80}]}]");
@@ -85,7 +86,7 @@ public sealed class PolicyIncidentTests(IncidentLab lab, ITestOutputHelper outpu
     });
 
     [SkippableFact]
-    public Task Both_ends_are_isolated() => PlayAsync(async (scene, why) =>
+    public Task Both_ends_are_isolated() => PlayAsync(Ipv6Behind.Fabric, async (scene, why) =>
     {
         await why.WorksAsync();
         scene.PutPolicy("db", "db");
@@ -100,7 +101,7 @@ public sealed class PolicyIncidentTests(IncidentLab lab, ITestOutputHelper outpu
     });
 
     [SkippableFact]
-    public Task A_pod_may_not_reach_the_node_port_of_another_node() => PlayAsync(async (scene, why) =>
+    public Task A_pod_may_not_reach_the_node_port_of_another_node() => PlayAsync(Ipv6Behind.KubeProxy, async (scene, why) =>
     {
         var nodePort = new IPEndPoint(scene.AddressOf(scene.Far), scene.NodePort);
         scene.Question = ["deploy/web", $"{nodePort}"];
@@ -114,7 +115,7 @@ public sealed class PolicyIncidentTests(IncidentLab lab, ITestOutputHelper outpu
     });
 
     [SkippableFact]
-    public Task A_pod_may_not_reach_a_LoadBalancer_IP() => PlayAsync(async (scene, why) =>
+    public Task A_pod_may_not_reach_a_LoadBalancer_IP() => PlayAsync(Ipv6Behind.KubeProxy, async (scene, why) =>
     {
         var address = await scene.PutLoadBalancerAsync();
         scene.Question = ["deploy/web", $"{new IPEndPoint(address, Scene.Port)}"];
@@ -126,7 +127,7 @@ public sealed class PolicyIncidentTests(IncidentLab lab, ITestOutputHelper outpu
     });
 
     [SkippableFact]
-    public Task A_policy_denies_the_pod_behind_a_host_port() => PlayAsync(async (scene, why) =>
+    public Task A_policy_denies_the_pod_behind_a_host_port() => PlayAsync(Ipv6Behind.Fabric, async (scene, why) =>
     {
         await scene.AddPodAsync("collector", "collector", scene.Far, hasHostPort: true);
         var hostPort = new IPEndPoint(scene.AddressOf(scene.Far), scene.HostPort);
@@ -139,7 +140,7 @@ public sealed class PolicyIncidentTests(IncidentLab lab, ITestOutputHelper outpu
     });
 
     [SkippableFact]
-    public Task A_cluster_wide_rule_denies_the_client() => PlayAsync(async (scene, why) =>
+    public Task A_cluster_wide_rule_denies_the_client() => PlayAsync(Ipv6Behind.KubeProxy, async (scene, why) =>
     {
         await why.WorksAsync();
         Put("Deny");
@@ -160,7 +161,8 @@ public sealed class PolicyIncidentTests(IncidentLab lab, ITestOutputHelper outpu
 
     /// <remarks>Modelled on kubernetes/website#38267.</remarks>
     [SkippableFact]
-    public Task An_egress_policy_blocks_DNS() => PlayAsync(async (scene, why) =>
+    [Trait("Tier", "release")]
+    public Task An_egress_policy_blocks_DNS() => PlayAsync(Ipv6Behind.KubeProxy, async (scene, why) =>
     {
         scene.Question = ["deploy/web", $"http://db.{scene.Ns}.svc.cluster.local"];
         scene.TryAsync = () => VisitAsync(scene, DomainLab.ClusterDns(scene.IsV6), "api.example.test", scene.ClusterIp, Scene.Port);
@@ -172,7 +174,7 @@ public sealed class PolicyIncidentTests(IncidentLab lab, ITestOutputHelper outpu
 
     /// <remarks>Modelled on coredns/coredns#2514.</remarks>
     [SkippableFact]
-    public Task The_resolver_answers_with_an_error() => PlayAsync(async (scene, why) =>
+    public Task The_resolver_answers_with_an_error() => PlayAsync(Ipv6Behind.Fabric, async (scene, why) =>
     {
         scene.Question = ["deploy/web", "api.example.test:8080"];
         scene.TryAsync = () => VisitAsync(scene, DomainLab.Scripted(scene.IsV6), "api.example.test", IncidentLab.External(scene.IsV6), Scene.TargetPort);

@@ -10,7 +10,7 @@ namespace Fabric.EndToEnd.Incidents;
 public sealed class ServiceIncidentTests(IncidentLab lab, ITestOutputHelper output) : IncidentTestBase(lab, output)
 {
     [SkippableFact]
-    public Task No_endpoint_is_ready() => PlayAsync(async (scene, why) =>
+    public Task No_endpoint_is_ready() => PlayAsync(Ipv6Behind.Fabric, async (scene, why) =>
     {
         await why.WorksAsync();
         scene.PutEndpoints(isReady: false);
@@ -20,7 +20,7 @@ public sealed class ServiceIncidentTests(IncidentLab lab, ITestOutputHelper outp
 
     /// <remarks>Modelled on prometheus-community/helm-charts#1009.</remarks>
     [SkippableFact]
-    public Task The_selector_matches_no_pod() => PlayAsync(async (scene, why) =>
+    public Task The_selector_matches_no_pod() => PlayAsync(Ipv6Behind.KubeProxy, async (scene, why) =>
     {
         await why.WorksAsync();
         scene.PutService(app: "database");
@@ -30,7 +30,7 @@ public sealed class ServiceIncidentTests(IncidentLab lab, ITestOutputHelper outp
     });
 
     [SkippableFact]
-    public Task The_Service_gets_another_port() => PlayAsync(async (scene, why) =>
+    public Task The_Service_gets_another_port() => PlayAsync(Ipv6Behind.KubeProxy, async (scene, why) =>
     {
         await why.WorksAsync();
         scene.PutService(port: 81);
@@ -41,7 +41,7 @@ public sealed class ServiceIncidentTests(IncidentLab lab, ITestOutputHelper outp
     /// <remarks>Modelled on ArroyoSystems/arroyo#682.</remarks>
     [SkippableFact]
     [Trait("Shard", "native")]
-    public Task The_target_port_is_wrong() => PlayAsync(async (scene, why) =>
+    public Task The_target_port_is_wrong() => PlayAsync(Ipv6Behind.Fabric, async (scene, why) =>
     {
         await why.WorksAsync();
         scene.PutService(targetPort: "9090");
@@ -54,7 +54,7 @@ public sealed class ServiceIncidentTests(IncidentLab lab, ITestOutputHelper outp
 
     /// <remarks>Modelled on ionos-cloud/cluster-api-provider-proxmox#876.</remarks>
     [SkippableFact]
-    public Task No_container_has_the_named_target_port() => PlayAsync(async (scene, why) =>
+    public Task No_container_has_the_named_target_port() => PlayAsync(Ipv6Behind.Fabric, async (scene, why) =>
     {
         await why.WorksAsync();
         scene.PutService(targetPort: "http");
@@ -64,7 +64,7 @@ public sealed class ServiceIncidentTests(IncidentLab lab, ITestOutputHelper outp
     });
 
     [SkippableFact]
-    public Task The_Service_is_deleted() => PlayAsync(async (scene, why) =>
+    public Task The_Service_is_deleted() => PlayAsync(Ipv6Behind.Fabric, async (scene, why) =>
     {
         await why.WorksAsync();
         await scene.Lab.Api.DeleteAsync(ServiceObject.Resource, scene.Ns, "db", null, default);
@@ -73,7 +73,7 @@ public sealed class ServiceIncidentTests(IncidentLab lab, ITestOutputHelper outp
     });
 
     [SkippableFact]
-    public Task The_traffic_policy_is_local() => PlayAsync(async (scene, why) =>
+    public Task The_traffic_policy_is_local() => PlayAsync(Ipv6Behind.KubeProxy, async (scene, why) =>
     {
         await why.WorksAsync();
         scene.PutService(spec: "internalTrafficPolicy: Local,");
@@ -83,7 +83,7 @@ public sealed class ServiceIncidentTests(IncidentLab lab, ITestOutputHelper outp
 
     /// <remarks>Modelled on kubernetes/kubernetes#103804.</remarks>
     [SkippableFact]
-    public Task An_endpoint_outlives_its_pod() => PlayAsync(async (scene, why) =>
+    public Task An_endpoint_outlives_its_pod() => PlayAsync(Ipv6Behind.Fabric, async (scene, why) =>
     {
         await why.WorksAsync();
         await scene.DeletePodAsync("db-0");
@@ -94,7 +94,7 @@ public sealed class ServiceIncidentTests(IncidentLab lab, ITestOutputHelper outp
 
     /// <remarks>Modelled on kubernetes/kubernetes#28969.</remarks>
     [SkippableFact]
-    public Task A_client_keeps_the_address_of_a_replaced_pod() => PlayAsync(async (scene, why) =>
+    public Task A_client_keeps_the_address_of_a_replaced_pod() => PlayAsync(Ipv6Behind.Fabric, async (scene, why) =>
     {
         var former = scene.AddressOf("db-0");
         scene.Question = ["deploy/web", "sts/db"];
@@ -107,7 +107,7 @@ public sealed class ServiceIncidentTests(IncidentLab lab, ITestOutputHelper outp
     });
 
     [SkippableFact]
-    public Task One_of_two_servers_stops() => PlayAsync(async (scene, why) =>
+    public Task One_of_two_servers_stops() => PlayAsync(Ipv6Behind.Fabric, async (scene, why) =>
     {
         await scene.AddPodAsync("db-1", "db", scene.Near);
         scene.PutEndpoints(count: 2);
@@ -121,7 +121,7 @@ public sealed class ServiceIncidentTests(IncidentLab lab, ITestOutputHelper outp
 
     /// <remarks>Modelled on kubernetes/website#7281.</remarks>
     [SkippableFact]
-    public Task The_server_listens_on_localhost() => PlayAsync(async (scene, why) =>
+    public Task The_server_listens_on_localhost() => PlayAsync(Ipv6Behind.KubeProxy, async (scene, why) =>
     {
         await why.WorksAsync();
         scene.Listen("db-0", scene.IsV6 ? IPAddress.IPv6Loopback : IPAddress.Loopback);
@@ -131,7 +131,7 @@ public sealed class ServiceIncidentTests(IncidentLab lab, ITestOutputHelper outp
 
     /// <remarks>Modelled on envoyproxy/gateway#4565.</remarks>
     [SkippableFact]
-    public Task The_server_listens_only_on_IPv4() => PlayBehindKubeProxyAsync(async (scene, why) =>
+    public Task The_server_listens_only_on_IPv4() => PlayInIpv6BehindKubeProxyAsync(async (scene, why) =>
     {
         await why.WorksAsync();
         scene.Listen("db-0", IPAddress.Any);
@@ -140,7 +140,7 @@ public sealed class ServiceIncidentTests(IncidentLab lab, ITestOutputHelper outp
     });
 
     [SkippableFact]
-    public Task A_pod_calls_its_own_Service_before_it_is_ready() => PlayAsync(async (scene, why) =>
+    public Task A_pod_calls_its_own_Service_before_it_is_ready() => PlayAsync(Ipv6Behind.Fabric, async (scene, why) =>
     {
         scene.Question = ["sts/db", "svc/db"];
         scene.TryAsync = () => Scene.ReachesAsync(scene["db-0"].Namespace, scene.ClusterIp, Scene.Port);
@@ -151,7 +151,8 @@ public sealed class ServiceIncidentTests(IncidentLab lab, ITestOutputHelper outp
     });
 
     [SkippableFact]
-    public Task A_UDP_server_stops() => PlayAsync(async (scene, why) =>
+    [Trait("Datapath", "both")]
+    public Task A_UDP_server_stops() => PlayAsync(Ipv6Behind.Fabric, async (scene, why) =>
     {
         scene.Question = ["deploy/web", "sts/db"];
         scene.Call(scene.AddressOf("db-0"), Scene.TargetPort, isUdp: true);
@@ -162,7 +163,7 @@ public sealed class ServiceIncidentTests(IncidentLab lab, ITestOutputHelper outp
     });
 
     [SkippableFact]
-    public Task The_pod_does_not_answer() => PlayAsync(async (scene, why) =>
+    public Task The_pod_does_not_answer() => PlayAsync(Ipv6Behind.KubeProxy, async (scene, why) =>
     {
         await why.WorksAsync();
         scene.Filter(scene["db-0"].Namespace, "input", "tcp dport 8080 drop");
@@ -172,7 +173,7 @@ public sealed class ServiceIncidentTests(IncidentLab lab, ITestOutputHelper outp
 
     /// <remarks>Modelled on kubernetes/kubernetes#38372.</remarks>
     [SkippableFact]
-    public Task Kube_proxy_hangs() => PlayBehindKubeProxyAsync(async (scene, why) =>
+    public Task Kube_proxy_hangs() => PlayInIpv6BehindKubeProxyAsync(async (scene, why) =>
     {
         await why.WorksAsync();
         scene.Lab.KubeProxy.Pause();
@@ -191,7 +192,7 @@ public sealed class ServiceIncidentTests(IncidentLab lab, ITestOutputHelper outp
 
     /// <remarks>Modelled on kubernetes/kubernetes#121371.</remarks>
     [SkippableFact]
-    public Task A_node_port_has_no_local_endpoint() => PlayAsync(async (scene, why) =>
+    public Task A_node_port_has_no_local_endpoint() => PlayAsync(Ipv6Behind.KubeProxy, async (scene, why) =>
     {
         CallFromOutside(scene, scene.AddressOf(scene.Near), scene.NodePort);
         await why.WorksAsync();
@@ -201,7 +202,7 @@ public sealed class ServiceIncidentTests(IncidentLab lab, ITestOutputHelper outp
     });
 
     [SkippableFact]
-    public Task The_source_ranges_of_a_LoadBalancer_exclude_the_client() => PlayAsync(async (scene, why) =>
+    public Task The_source_ranges_of_a_LoadBalancer_exclude_the_client() => PlayAsync(Ipv6Behind.Fabric, async (scene, why) =>
     {
         CallFromOutside(scene, await scene.PutLoadBalancerAsync(), Scene.Port);
         await why.WorksAsync();
