@@ -4,9 +4,12 @@ namespace Fabric.Simulation;
 [Trait("Feature", "virtual-networks")]
 public sealed class NetworkSimulationTests
 {
+    /// <summary>For each store. <see cref="KubernetesSimulationTests"/> runs the other half.</summary>
+    internal const int SeedCount = 60;
+
     [Fact]
     public void Networks_stay_apart_and_are_left_whatever_happens() =>
-        Seeds.RunParallel($"{nameof(NetworkSimulationTests)}.{nameof(Networks_stay_apart_and_are_left_whatever_happens)}", 100,
+        Seeds.RunParallel($"{nameof(NetworkSimulationTests)}.{nameof(Networks_stay_apart_and_are_left_whatever_happens)}", SeedCount,
             run => new NetworkScenario(run).Play());
 
     [Fact]
