@@ -3,9 +3,9 @@ using Fabric.Lab;
 namespace Fabric.EndToEnd;
 
 /// <summary>The guides' examples, word for word, with real kubelets and the shipped image. Each test then checks what its page promises.</summary>
-[Collection(KubeletLab.Users)]
+[Collection(nameof(GuideLab))]
 [Trait("Tier", "all")]
-public sealed class GuideExampleTests(GuideLab lab) : IClassFixture<GuideLab>
+public sealed class GuideExampleTests(GuideLab lab)
 {
     private const int Port = 80;
 

@@ -2,6 +2,10 @@ using Fabric.Lab;
 
 namespace Fabric.EndToEnd;
 
+/// <summary>One cluster for the examples that change nothing for others. It runs alone, for the reason of <see cref="KubeletLab.Users"/>.</summary>
+[CollectionDefinition(nameof(GuideLab), DisableParallelization = true)]
+public sealed class GuideLabFixture : ICollectionFixture<GuideLab>;
+
 /// <summary>A cluster that is as the guides assume it: Helm has installed Fabric, and the outside routes 192.0.2.0/24 to the nodes' link.</summary>
 public sealed class GuideLab : KubeletServiceLab
 {

@@ -3,10 +3,10 @@ using Fabric.Lab;
 namespace Fabric.EndToEnd;
 
 /// <summary>The guide's example on a cluster with real kubelets, where the agents have only the rights of the shipped manifest.</summary>
-[Collection(KubeletLab.Users)]
+[Collection(nameof(GuideLab))]
 [Trait("Feature", "egress")]
 [Trait("Tier", "all")]
-public sealed class KubeletEgressTests(GuideLab lab) : IClassFixture<GuideLab>
+public sealed class KubeletEgressTests(GuideLab lab)
 {
     private const int Port = 8080;
 
