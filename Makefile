@@ -106,19 +106,23 @@ $(OUT)/fabric-history: $(call sources,src/Fabric.HistoryServer $(SHARED)) $(COMM
 	@$(STEP) 'building $@' $(DOTNET) publish src/Fabric.HistoryServer $(PUBLISH) -o $(OUT)/.fabric-history
 	@install -m 755 $(OUT)/.fabric-history/fabric-history $@
 
-test test-all: RunAnalyzers = true
+test test-release test-all: RunAnalyzers = true
 SELECTION = $(if $(FEATURE),--feature '$(FEATURE)') $(if $(FILTER),--filter '$(FILTER)') $(ONLY)
 
 .PHONY: test
 test: ## Run the quick tier of the tests, as CI does (FEATURE=bgp: one feature on both datapaths; ONLY=Fabric.Ovs.Tests: some projects)
 	@scripts/test.sh $(SELECTION)
 
+.PHONY: test-release
+test-release: ## Run the release gate: the shards that make release requires, unless they are green (SHARD= and AGAIN=1 as for test-all)
+	@scripts/test.sh --release $(if $(AGAIN),--again) $(SELECTION) $(SHARD)
+
 .PHONY: test-all
-test-all: ## Run the shards of the full tier that are not green yet (SHARD=NAME: some shards; AGAIN=1: also green ones; ONLY= as for test)
+test-all: ## Run all shards that are not green yet, which takes hours (SHARD=NAME: some shards; AGAIN=1: also green ones; ONLY= as for test)
 	@scripts/test.sh --all $(if $(AGAIN),--again) $(SELECTION) $(SHARD)
 
 .PHONY: test-status
-test-status: ## Print the shards, and their results for this tree
+test-status: ## Print the shards, their results for this tree, their times, and the commits on which they were last green
 	@scripts/test.sh --status
 
 .PHONY: uml
@@ -229,5 +233,5 @@ $(OUT)/.test-package: $(PACKED)
 	@touch $@
 
 .PHONY: release
-release: ## Build all files of a release and their checksums in out/release (REGISTRY= is where its images will be; UNTESTED=1: without green shards)
+release: ## Build all files of a release and their checksums in out/release (REGISTRY= is where its images will be; UNTESTED=1: without a green make test-release)
 	@scripts/release.sh "$(REGISTRY)"

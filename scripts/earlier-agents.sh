@@ -1,14 +1,14 @@
 #!/usr/bin/env bash
-# earlier-agents.sh [REVISION]: builds the earlier agents that the upgrade tests run, and prints the variables that name them.
+# earlier-agents.sh --released|--older-format [REVISION]: builds an earlier agent for the upgrade tests, and prints its path.
 #
-#   RELEASED_AGENT        the agent of REVISION; by default, of the last release
-#   OLDER_FORMAT_AGENT    an agent that can't read the newest journal format: the same one, or else that of the last release before that format
+#   --released       the agent of REVISION; by default, of the last release
+#   --older-format   an agent that can't read the newest journal format: the same one, or else that of the last release before that format
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 . scripts/step.sh
 
 # The newest first.
-releases=(aa927ab3 4a22366a 1709fa84)
+releases=(e6382915 aa927ab3 4a22366a 1709fa84)
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/fabric/agents
 format_file=src/Fabric.Messages/Entities/FormatLevel.cs
 
@@ -27,17 +27,28 @@ build_agent() (
   tree=$(mktemp -d)
   trap 'rm -rf "$tree"' EXIT
   git archive "$1" | tar -x -C "$tree"
+  # An earlier commit may ask for a newer SDK than it needs.
+  cp global.json "$tree/"
   step "building the agent of ${1:0:8}" make -C "$tree" RunAnalyzers=false NATIVE=0 out/fabric-node >&2
   install -D -m 755 "$tree/out/fabric-node" "$cache/$1/fabric-node"
 )
 
-released=$(commit_of "${1:-${releases[0]}}")
-newest=$(newest_format <"$format_file")
-for revision in "$released" "${releases[@]}"; do
-  older=$(commit_of "$revision")
-  if [ "$(git show "$older:$format_file" 2>/dev/null | newest_format)" != "$newest" ]; then break; fi
-done
-build_agent "$released"
-build_agent "$older"
-echo "RELEASED_AGENT=$cache/$released/fabric-node"
-echo "OLDER_FORMAT_AGENT=$cache/$older/fabric-node"
+# older_format_of COMMIT: prints the first of this commit and the releases that can't read the newest format.
+older_format_of() {
+  local newest revision commit
+  newest=$(newest_format <"$format_file")
+  for revision in "$1" "${releases[@]}"; do
+    commit=$(commit_of "$revision") || return
+    if [ "$(git show "$commit:$format_file" 2>/dev/null | newest_format)" != "$newest" ]; then break; fi
+  done
+  echo "$commit"
+}
+
+commit=$(commit_of "${2:-${releases[0]}}")
+case ${1:-} in
+  --released) ;;
+  --older-format) commit=$(older_format_of "$commit") ;;
+  *) echo 'usage: earlier-agents.sh --released|--older-format [REVISION]' >&2; exit 2 ;;
+esac
+build_agent "$commit"
+echo "$cache/$commit/fabric-node"

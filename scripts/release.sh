@@ -2,7 +2,7 @@
 # release.sh REGISTRY: builds the files of a release in out/release, with SHA256SUMS. It publishes nothing.
 #
 # The chart and the manifests name the images REGISTRY/fabric, fabric-ovs and fabric-frr, with the version as their tag.
-# It refuses a tree whose shards of make test-all are not all green, unless UNTESTED=1.
+# It refuses a tree whose shards of make test-release are not all green, unless UNTESTED=1.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
@@ -20,8 +20,8 @@ for tag in $(git tag --points-at HEAD --list 'v*'); do
 done
 if [ "${UNTESTED:-}" = 1 ]; then
   echo 'release: the results of the tests are not checked (UNTESTED=1)' >&2
-elif ! scripts/test.sh --status; then
-  fail 'not all shards are green for this tree: run make test-all, or release it all the same with UNTESTED=1'
+elif ! scripts/test.sh --status --release; then
+  fail 'the release gate is not green for this tree: run make test-release, or release it all the same with UNTESTED=1'
 fi
 helm=$(CI=true scripts/install-helm.sh)/helm
 

@@ -16,11 +16,10 @@ for folder in /etc/cni /etc/fabric /run/fabric /run/openvswitch /var/lib/cni /va
   if [ -d "$folder" ]; then mount -t tmpfs -o mode=755 fab-t "$folder"; fi
 done
 
-TIMEFORMAT='%0R s in all, with %0U s of processor time in programs and %0S s in the kernel'
 # Tests stop agents. When a shell that started the run in the background ends, its process group is orphaned, and the kernel sends SIGHUP and SIGCONT to
 # such a group if it has a stopped process. Job control gives the tests a group of their own.
 set -m
-time "$@"
+"$@"
 status=$?
 set +m
 

@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
-# test-kernel.sh [--api-server | --control-plane | --api-server-inside] COMMAND…: runs the command with its labs on the kernel datapath.
+# test-kernel.sh [--api-server | --control-planes | --api-server-inside] COMMAND…: runs the command with its labs on the kernel datapath.
 #
 # It runs on this machine if its kernel has that datapath, else in a guest (guest.sh). Two options start Kubernetes outside the
 # guest, where it is much cheaper, and need a network namespace of their own:
 #
-#   --api-server      kube-apiserver, with Fabric's manifests applied
-#   --control-plane   a dual-stack control plane for kubelets, without a network plugin
+#   --api-server       kube-apiserver, with Fabric's manifests applied
+#   --control-planes   each API server or control plane that a lab starts
 #
-# With --api-server-inside, the labs start kube-apiserver in the guest instead of the in-memory one, which kube-proxy can't use.
+# With --api-server-inside, the labs start kube-apiserver in the guest instead, and with no option the in-memory API server.
 set -euo pipefail
 self=$(realpath "${BASH_SOURCE[0]}")
 root=${self%/*/*}
@@ -17,13 +17,13 @@ export LAB_DATAPATH=kernel
 
 kubernetes=() launcher=() environment=(-u KUBEBUILDER_ASSETS)
 case ${1:-} in
-  '') echo 'usage: test-kernel.sh [--api-server | --control-plane | --api-server-inside] COMMAND…' >&2; exit 2 ;;
+  '') echo 'usage: test-kernel.sh [--api-server | --control-planes | --api-server-inside] COMMAND…' >&2; exit 2 ;;
   --guest)
     ip address add "$guest_address/24" dev eth0
     ip link set eth0 up
     exec "${@:2}" ;;
   --api-server) kubernetes=(lab --service-cidr '10.96.0.0/16,fd00:10:96::/112'); shift ;;
-  --control-plane) kubernetes=(control-plane); shift ;;
+  --control-planes) kubernetes=(control-planes); shift ;;
   --api-server-inside) environment=(); shift ;;
 esac
 if [ -x "${KUBEBUILDER_ASSETS:-/nonexistent}/kube-proxy" ]; then export LAB_KUBE_PROXY=$KUBEBUILDER_ASSETS/kube-proxy; fi

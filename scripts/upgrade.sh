@@ -3,10 +3,9 @@
 set -eu
 cd "$(dirname "$0")/.."
 from=${1:?usage: make upgrade FROM=REVISION}
-agents=$(scripts/earlier-agents.sh "$from")
-while IFS= read -r variable; do export "$variable"; done <<VARIABLES
-$agents
-VARIABLES
+RELEASED_AGENT=$(scripts/earlier-agents.sh --released "$from")
+OLDER_FORMAT_AGENT=$(scripts/earlier-agents.sh --older-format "$from")
+export RELEASED_AGENT OLDER_FORMAT_AGENT
 scripts/step 'building the tests' env NATIVE="${NATIVE:-1}" scripts/compile build tests/Fabric.EndToEnd -c Release -v q --nologo
 dotnet test --nologo \
   tests/Fabric.EndToEnd/bin/Release/net10.0/Fabric.EndToEnd.dll --filter 'FullyQualifiedName~UpgradeTests|FullyQualifiedName~The_last_release'

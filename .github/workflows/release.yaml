@@ -10,6 +10,8 @@ permissions: {}
 jobs:
   build:
     runs-on: ubuntu-24.04
+    # The gate's budget is 90 minutes. make release then finds the programs for amd64 compiled, and adds those for arm64.
+    timeout-minutes: 240
     # test.yaml explains the options.
     container:
       image: debian:12
@@ -23,7 +25,12 @@ jobs:
           fetch-depth: 0
           persist-credentials: false
       - uses: ./.github/actions/setup
-      - run: make test-all
+      - run: make test-release
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: test-results
+          path: TestResults
       - run: make release REGISTRY="$REGISTRY"
         env:
           REGISTRY: ${{ vars.REGISTRY }}
@@ -35,6 +42,7 @@ jobs:
   publish:
     needs: build
     runs-on: ubuntu-24.04
+    timeout-minutes: 30
     permissions:
       contents: write
       # For cosign's keyless signatures.

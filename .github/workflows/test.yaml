@@ -1,4 +1,4 @@
-# make test and the shard native for each pull request, and every shard of make test-all at night.
+# make test, Debian's kernel and the shard native for each pull request, and every shard of make test-all at night.
 name: test
 
 on:
@@ -18,10 +18,10 @@ env:
   PACKAGES: bzip2 ca-certificates curl git jq libicu72 make zstd
 
 jobs:
-  quick:
+  pull-request:
     if: github.event_name == 'pull_request'
     runs-on: ubuntu-24.04
-    timeout-minutes: 45
+    timeout-minutes: 120
     # The tests make namespaces, and run containers whose files can't lie on the container's own overlayfs.
     container: &debian
       image: debian:12
@@ -37,34 +37,21 @@ jobs:
           fetch-depth: 0
           persist-credentials: false
       - uses: ./.github/actions/setup
-      - run: make test
+      - run: make test-release SHARD=native
+      # With the agent that is built already.
+      - run: make test NATIVE=1
+      - run: make test NATIVE=1 ONLY=debian-kernel
       - if: failure()
         uses: actions/upload-artifact@v4
         with:
-          name: quick
+          name: test-results
           path: TestResults
 
-  native:
-    if: github.event_name == 'pull_request'
-    runs-on: ubuntu-24.04
-    timeout-minutes: 45
-    container: *debian
-    steps:
-      - *packages
-      - *checkout
-      - uses: ./.github/actions/setup
-      - run: make test-all SHARD=native
-      - if: failure()
-        uses: actions/upload-artifact@v4
-        with:
-          name: native
-          path: TestResults
-
-  # Builds the cached tools once for all shards, and lists the shards.
-  prepare:
+  # Builds the programs, the tests and the cached tools once for all shards, and lists the shards.
+  build:
     if: github.event_name != 'pull_request'
     runs-on: ubuntu-24.04
-    timeout-minutes: 45
+    timeout-minutes: 180
     container: *debian
     outputs:
       shards: ${{ steps.list.outputs.shards }}
@@ -72,24 +59,39 @@ jobs:
       - *packages
       - *checkout
       - uses: ./.github/actions/setup
-      - run: make uml && scripts/earlier-agents.sh
+      - run: make uml && scripts/test.sh --all --build-only
+      # An artifact keeps neither modes nor links.
+      - run: tar --create --exclude 'out/.*' --exclude 'out/arm64/.*' -I 'zstd --long -T0' --file built.tar.zst out {bench,tests}/*/bin
+        shell: bash
+      - uses: actions/upload-artifact@v4
+        with:
+          name: built
+          path: built.tar.zst
+          compression-level: 0
+          retention-days: 1
       - id: list
         run: echo "shards=$(scripts/test.sh --status --output json | jq --compact-output '[.shards[].shard]')" >>"$GITHUB_OUTPUT"
 
   shard:
-    needs: prepare
+    needs: build
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 120
     container: *debian
     strategy:
       fail-fast: false
       matrix:
-        shard: ${{ fromJSON(needs.prepare.outputs.shards) }}
+        shard: ${{ fromJSON(needs.build.outputs.shards) }}
     steps:
       - *packages
       - *checkout
       - uses: ./.github/actions/setup
-      - run: make test-all SHARD="$SHARD"
+      - uses: actions/download-artifact@v4
+        with:
+          name: built
+          path: /tmp
+      # The test runner is built again if it is older than the checkout.
+      - run: tar --extract --touch --zstd --file /tmp/built.tar.zst
+      - run: scripts/test.sh --all --no-build "$SHARD"
         env:
           SHARD: ${{ matrix.shard }}
       - if: failure()

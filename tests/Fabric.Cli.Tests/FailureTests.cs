@@ -85,6 +85,7 @@ public sealed class FailureTests
     [InlineData("trace", "default/a", "default/b")]
     [InlineData("journal", "info")]
     [InlineData("journal", "check")]
+    [Trait("Tier", "release")]
     public async Task A_missing_journal_is_code_1_for_every_command(params string[] command)
     {
         var run = await CliBinary.RunAsync("/nonexistent.sock", [.. command, "--journal", "/nonexistent/journal.db"]);
@@ -146,6 +147,7 @@ public sealed class FailureTests
     [InlineData("network", "create")]
     [InlineData("network", "list")]
     [InlineData("network", "delete")]
+    [Trait("Tier", "release")]
     public async Task Help_of_each_command_has_an_example(params string[] command)
     {
         var run = await CliBinary.RunAsync("/nonexistent.sock", [.. command, "--help"]);

@@ -3,6 +3,7 @@ using Fabric.Messages;
 
 namespace Fabric.Cli.Tests;
 
+[Trait("Tier", "release")]
 public sealed class LargeClusterTests : LargeCluster
 {
     [Fact]

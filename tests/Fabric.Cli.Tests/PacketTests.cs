@@ -42,6 +42,7 @@ public sealed class PacketTests : IAsyncLifetime
     [InlineData("explain drop", 0, "explain", "drop", "default/web", "default/db", "--port", "5432")]
     [InlineData("why across nodes", 1, "why", "default/web", "default/db", "--port", "5432", "--since", Whole, "--verbose")]
     [InlineData("why a foreign flow", 1, "why", "default/web", "default/cache", "--since", Whole, "--verbose")]
+    [Trait("Tier", "release")]
     public async Task A_question_is_answered_from_two_journals(string golden, int exitCode, params string[] arguments)
     {
         var run = await CliBinary.RunAsync("/nonexistent.sock", [.. arguments.Select(a => a == Whole ? _whole : a), "--journal", _a.Path, "--journal", _b.Path]);

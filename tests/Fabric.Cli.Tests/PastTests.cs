@@ -19,6 +19,7 @@ public sealed class PastTests
     [InlineData("members")]
     [InlineData("addresses")]
     [InlineData("diff", "#9", "#19")]
+    [Trait("Tier", "release")]
     public async Task A_journal_answers_without_an_agent(params string[] arguments)
     {
         await using var admin = await RunningAdmin.StartAsync();
@@ -36,6 +37,7 @@ public sealed class PastTests
     [InlineData("timeline", "default/db-0")]
     [InlineData("explain", "ip", "10.244.1.3")]
     [InlineData("journal", "check")]
+    [Trait("Tier", "release")]
     public async Task The_journal_of_the_admin_sockets_agent_is_found_without_being_named(params string[] arguments)
     {
         await using var admin = await RunningAdmin.StartAsync(tellsJournal: true);

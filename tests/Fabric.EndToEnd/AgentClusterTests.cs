@@ -11,6 +11,7 @@ public sealed class AgentClusterTests(AgentClusterLab lab) : IClassFixture<Agent
 
     [SkippableFact]
     [Trait("Shard", "native")]
+    [Trait("Tier", "release")]
     public Task One_agent_answers_for_all_and_names_one_that_was_killed() => lab.TestAsync(async () =>
     {
         await WaitForMembersAsync(3);

@@ -7,7 +7,7 @@ namespace Fabric.EndToEnd;
 public sealed class AgentReinstallLab() : EndToEndLab(3, ("remoting-address", ""), ("lease-duration", "30s"));
 
 /// <summary>A node dies while it holds a long lease, and comes back at once with an empty state directory.</summary>
-[Trait("Tier", "all")]
+[Trait("Tier", "release")]
 public sealed class AgentReinstallTests(AgentReinstallLab lab) : IClassFixture<AgentReinstallLab>
 {
     private static readonly TimeSpan s_deadline = TimeSpan.FromSeconds(90);

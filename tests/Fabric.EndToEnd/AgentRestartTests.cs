@@ -10,6 +10,7 @@ public sealed class AgentRestartTests(RestartLab lab) : IClassFixture<RestartLab
     [SkippableTheory]
     [InlineData(true)]
     [InlineData(false)]
+    [Trait("Tier", "release")]
     public Task No_packet_is_lost_while_the_agents_restart(bool killed) => lab.TestAsync(async () =>
     {
         using var here = await lab.First.AddPodAsync();
@@ -89,6 +90,7 @@ public sealed class AgentRestartTests(RestartLab lab) : IClassFixture<RestartLab
     });
 
     [SkippableFact]
+    [Trait("Tier", "release")]
     public Task A_second_agent_on_the_same_state_directory_is_refused() => lab.TestAsync(async () =>
     {
         var log = lab.First.LogFile + ".second";
@@ -99,6 +101,7 @@ public sealed class AgentRestartTests(RestartLab lab) : IClassFixture<RestartLab
     });
 
     [SkippableFact]
+    [Trait("Tier", "release")]
     public Task A_mistyped_option_is_named_without_the_whole_help() => lab.TestAsync(async () =>
     {
         var log = lab.First.LogFile + ".mistyped";

@@ -7,6 +7,7 @@ namespace Fabric.EndToEnd;
 public sealed class CauseLab() : EndToEndLab(2);
 
 /// <summary>Why things are as they are, asked of the journal of a real agent while it runs.</summary>
+[Trait("Tier", "release")]
 public sealed class CauseTests(CauseLab lab) : IClassFixture<CauseLab>
 {
     private static readonly CancellationToken None = CancellationToken.None;

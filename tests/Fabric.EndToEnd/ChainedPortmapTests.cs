@@ -20,6 +20,7 @@ public sealed class PortmapLab : EndToEndLab
 
 /// <summary>Of NAT chains with one priority the newest runs first, so portmap's comes before that of kube-proxy's mode nftables.</summary>
 [Trait("Feature", "cni")]
+[Trait("Tier", "release")]
 public sealed class ChainedPortmapTests(PortmapLab lab) : IClassFixture<PortmapLab>
 {
     [SkippableTheory]

@@ -9,6 +9,7 @@ public sealed class ClusterLab() : EndToEndLab(3);
 public sealed class ClusterTests(ClusterLab lab) : IClassFixture<ClusterLab>
 {
     [SkippableFact]
+    [Trait("Tier", "release")]
     public Task Three_nodes_have_complete_meshes_and_the_first_packet_passes() => lab.TestAsync(async () =>
     {
         await MeshIsCompleteAsync(lab.Nodes);
@@ -33,6 +34,7 @@ public sealed class ClusterTests(ClusterLab lab) : IClassFixture<ClusterLab>
     });
 
     [SkippableFact]
+    [Trait("Tier", "release")]
     public Task A_node_that_joins_later_is_reached_by_all_and_reaches_all() => lab.TestAsync(async () =>
     {
         using var old = await lab.First.AddPodAsync();

@@ -24,6 +24,7 @@ public sealed class CredentialPluginLab() : KubernetesLab(1, isStore: true)
 }
 
 /// <summary>KubernetesClient reads such a kubeconfig by reflection, for which the native agent must have kept the types.</summary>
+[Trait("Tier", "release")]
 public sealed class CredentialPluginTests(CredentialPluginLab lab) : IClassFixture<CredentialPluginLab>
 {
     [SkippableFact]

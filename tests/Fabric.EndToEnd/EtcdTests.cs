@@ -11,6 +11,7 @@ public sealed class EtcdTests(EtcdLab lab) : IClassFixture<EtcdLab>
 
     [SkippableFact]
     [Trait("Shard", "native")]
+    [Trait("Tier", "release")]
     public Task Pods_of_two_nodes_reach_each_other() => lab.TestAsync(async () =>
     {
         using var here = await lab.First.AddPodAsync();

@@ -24,6 +24,7 @@ public sealed class HostPortTests(HostPortLab lab) : IClassFixture<HostPortLab>
     [SkippableTheory]
     [InlineData("tcp")]
     [InlineData("udp")]
+    [Trait("Tier", "release")]
     public Task A_host_port_leads_to_the_pod_from_everywhere(string protocol) => lab.TestAsync(async () =>
     {
         using var pod = await AddAsync($$"""{"hostPort": 7080, "containerPort": {{PodPort}}, "protocol": "{{protocol}}"}""");
@@ -47,6 +48,7 @@ public sealed class HostPortTests(HostPortLab lab) : IClassFixture<HostPortLab>
     });
 
     [SkippableFact]
+    [Trait("Tier", "release")]
     public Task A_host_port_of_one_address_leads_there_only() => lab.TestAsync(async () =>
     {
         using var pod = await AddAsync(
@@ -62,6 +64,7 @@ public sealed class HostPortTests(HostPortLab lab) : IClassFixture<HostPortLab>
     });
 
     [SkippableFact]
+    [Trait("Tier", "release")]
     public Task A_host_port_has_one_pod_and_is_free_after_its_DEL() => lab.TestAsync(async () =>
     {
         const string Mapping = """{"hostPort": 7081, "containerPort": 80}""";
@@ -79,6 +82,7 @@ public sealed class HostPortTests(HostPortLab lab) : IClassFixture<HostPortLab>
     });
 
     [SkippableFact]
+    [Trait("Tier", "release")]
     public Task Of_two_pods_that_ask_at_once_one_gets_the_port() => lab.TestAsync(async () =>
     {
         const string Mapping = """{"hostPort": 7082, "containerPort": 80}""";
@@ -128,6 +132,7 @@ public sealed class HostPortTests(HostPortLab lab) : IClassFixture<HostPortLab>
 
     /// <summary>A sender that never stops keeps its conntrack entry, which leads to where it led before there was a pod.</summary>
     [SkippableFact]
+    [Trait("Tier", "release")]
     public Task A_udp_sender_from_before_reaches_the_new_pod_and_then_its_successor() => lab.TestAsync(async () =>
     {
         const int SourcePort = 40053;
@@ -155,6 +160,7 @@ public sealed class HostPortTests(HostPortLab lab) : IClassFixture<HostPortLab>
     [InlineData("""{"hostPort": 80, "containerPort": 80, "hostIP": "here"}""", "runtimeConfig.portMappings[0].hostIP = \"here\"")]
     [InlineData("""{"hostPort": 80, "containerPort": 80}, {"hostPort": 80, "containerPort": 81}""", "runtimeConfig.portMappings[1]")]
     [InlineData("""{"hostPort": 4789, "containerPort": 80, "protocol": "udp"}""", "4789/udp")]
+    [Trait("Tier", "release")]
     public Task A_wrong_mapping_is_refused_and_nothing_is_made(string mapping, string part) => lab.TestAsync(async () =>
     {
         using var pod = New(mapping);

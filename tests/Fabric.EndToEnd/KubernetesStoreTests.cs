@@ -7,7 +7,7 @@ namespace Fabric.EndToEnd;
 public sealed class KubernetesStoreLab() : KubernetesLab(3, isStore: true, ("pod-cidr-source", "kubernetes"));
 
 /// <summary>Agents whose cluster's journal and leases are in the Kubernetes API.</summary>
-[Trait("Tier", "all")]
+[Trait("Tier", "release")]
 public sealed class KubernetesStoreTests(KubernetesStoreLab lab) : IClassFixture<KubernetesStoreLab>
 {
     private static readonly TimeSpan Long = TimeSpan.FromSeconds(90);

@@ -10,6 +10,8 @@ public sealed class OvsRestartTests(OvsLab lab) : IClassFixture<OvsLab>
     [SkippableTheory]
     [InlineData(true)]
     [InlineData(false)]
+    [Trait("Tier", "release")]
+    [Trait("Datapath", "both")]
     public Task After_a_restart_of_ovs_vswitchd_ports_and_flows_are_back(bool killed) => lab.TestAsync(async () =>
     {
         var node = lab.First;
@@ -59,6 +61,7 @@ public sealed class OvsRestartTests(OvsLab lab) : IClassFixture<OvsLab>
     [SkippableTheory]
     [InlineData(true)]
     [InlineData(false)]
+    [Trait("Tier", "release")]
     public Task After_a_restart_of_ovsdb_server_pods_attach_and_detach(bool killed) => lab.TestAsync(async () =>
     {
         var node = lab.First;
@@ -109,6 +112,7 @@ public sealed class OvsRestartTests(OvsLab lab) : IClassFixture<OvsLab>
     });
 
     [SkippableFact]
+    [Trait("Tier", "release")]
     public Task Other_bridges_are_left_alone() => lab.TestAsync(async () =>
     {
         var node = lab.First;

@@ -19,6 +19,7 @@ public sealed class ProviderNetworkTests(ProviderNetworkLab lab) : IClassFixture
     private static readonly Ovn4nfvKind s_kind = Ovn4nfvKind.All[1];
 
     [SkippableFact]
+    [Trait("Tier", "release")]
     public Task Pods_of_all_nodes_and_machines_on_the_vlan_reach_each_other() => lab.TestAsync(async () =>
     {
         using var lan = NewLan();

@@ -10,6 +10,7 @@ public sealed class TunnelTests
     [SkippableTheory]
     [InlineData("geneve", false, 1450)]
     [InlineData("gre", true, 1438)]
+    [Trait("Tier", "release")]
     public Task Both_families_cross_the_tunnel_from_the_first_packet_on_and_up_to_the_mtu(string overlay, bool ipv6Underlay, int mtuBytes) =>
         RunAsync(overlay, ipv6Underlay, mtuBytes);
 

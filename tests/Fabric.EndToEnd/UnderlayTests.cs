@@ -49,6 +49,7 @@ public sealed class Ipv6OnlyLab : EndToEndLab
     }
 }
 
+[Trait("Tier", "release")]
 public sealed class Ipv6OnlyUnderlayTests(Ipv6OnlyLab lab) : IClassFixture<Ipv6OnlyLab>
 {
     [SkippableFact]

@@ -9,6 +9,7 @@ public sealed class UninstallLab() : EndToEndLab(0);
 public sealed class UninstallTests(UninstallLab lab) : IClassFixture<UninstallLab>
 {
     [SkippableFact]
+    [Trait("Tier", "release")]
     public Task It_leaves_a_machine_as_the_agent_found_it_and_a_new_agent_starts_there() => lab.TestAsync(async () =>
     {
         using var node = NewNode();

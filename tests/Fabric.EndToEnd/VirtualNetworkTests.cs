@@ -187,6 +187,7 @@ public sealed class VirtualNetworkTests(VirtualNetworkTests.NetworkLab lab) : IC
     });
 
     [SkippableFact]
+    [Trait("Tier", "release")]
     public Task An_unknown_network_is_error_7_and_names_those_that_there_are() => lab.TestAsync(async () =>
     {
         await CreateAsync("white", "10.5.0.0/24");

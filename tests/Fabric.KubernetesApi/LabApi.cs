@@ -36,8 +36,10 @@ public sealed class LabApi : IDisposable
             LabWait.Until(AnswersAdmin, "the API server answers", real.StartWithin);
     }
 
-    /// <summary>On loopback.</summary>
-    public int Port => _real?.Port ?? new Uri(_standIn!.Url).Port;
+    public int Port => Endpoint.Port;
+
+    /// <inheritdoc cref="LabKubernetes.Endpoint"/>
+    public IPEndPoint Endpoint => _real?.Endpoint ?? new IPEndPoint(IPAddress.Loopback, new Uri(_standIn!.Url).Port);
 
     /// <summary>The API as an administrator has it.</summary>
     public IKubernetesApi Admin => _admin;

@@ -25,17 +25,13 @@ internal static class LabCommandLine
         return command;
     }
 
-    public static Command ControlPlane()
+    public static Command ControlPlanes()
     {
-        var command = new Command("control-plane", "Run a command beside a dual-stack control plane for kubelets.") { s_address, s_command };
+        var command = new Command("control-planes", "Run a command whose labs start their control planes here.") { s_address, s_command };
         command.SetAction(async (parsed, cancellationToken) =>
         {
-            var address = parsed.GetRequiredValue(s_address);
-            Console.WriteLine("starting the control plane …");
-            using var cluster = LabKubernetes.StartForNodes(address, LabKubernetes.DualStackPodCidrs, LabKubernetes.DualStackServiceCidrs);
-            await using var relay = new LabRelay(LabNamespace.Current, IPAddress.Parse(address), cluster.Port, cluster.Port);
-            await using var control = new LabRemoteControl(cluster, IPAddress.Parse(address));
-            var variables = new Dictionary<string, string>(cluster.Variables) { [LabRemoteControl.Variable] = control.Endpoint };
+            await using var server = new LabControlPlaneServer(IPAddress.Parse(parsed.GetRequiredValue(s_address)));
+            var variables = new Dictionary<string, string> { [LabRemoteControl.Variable] = server.Endpoint };
             return await RunChildAsync(parsed.GetRequiredValue(s_command), variables, cancellationToken);
         });
         return command;

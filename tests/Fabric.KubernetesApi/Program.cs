@@ -1,5 +1,5 @@
 using System.CommandLine;
 using Fabric.KubernetesApi;
 
-var command = new RootCommand("Runs a command beside a Kubernetes API, for demos and tests.") { LabCommandLine.ApiServer(), LabCommandLine.ControlPlane() };
+var command = new RootCommand("Runs a command beside a Kubernetes API, for demos and tests.") { LabCommandLine.ApiServer(), LabCommandLine.ControlPlanes() };
 return await command.Parse(args).InvokeAsync();

@@ -9,8 +9,6 @@ public sealed partial class LabKubernetes
 
     public const string DualStackPodCidrs = "10.244.0.0/16,fd00:244::/56", DualStackServiceCidrs = "10.96.0.0/16,fd00:96::/112";
 
-    private const string FolderVariable = "LAB_CONTROL_PLANE_FOLDER", UrlVariable = "LAB_CONTROL_PLANE_URL";
-
     private readonly bool _hasControllers;
     private Process? _controllers;
     private Process? _scheduler;
@@ -26,6 +24,8 @@ public sealed partial class LabKubernetes
     /// <param name="at">An address at which a <see cref="LabRelay"/> leads to the API server.</param>
     public static LabKubernetes StartForNodes(string at, string clusterCidr, string? serviceCidrs = null)
     {
+        if (StartOutsideOfGuest(at, serviceCidrs, clusterCidr) is { } outside)
+            return outside;
         var made = Start(at, serviceCidrs, hasControllers: true);
         made._controllers = made.Launch("kube-controller-manager",
         [
@@ -41,13 +41,6 @@ public sealed partial class LabKubernetes
         made.PublishEndpoint(at);
         return made;
     }
-
-    /// <summary>The variables with which <see cref="Inherited"/> finds this one in a child process, or in a guest.</summary>
-    public IReadOnlyDictionary<string, string> Variables => new Dictionary<string, string> { [FolderVariable] = Folder, [UrlVariable] = Url };
-
-    /// <summary>The control plane that scripts/test-kernel.sh runs outside this guest; null if there is none.</summary>
-    public static LabKubernetes? Inherited() => Environment.GetEnvironmentVariable(FolderVariable) is { } folder
-        ? new LabKubernetes(folder, new Uri(Environment.GetEnvironmentVariable(UrlVariable)!)) : null;
 
     // For kubectl exec and logs, which the API server passes on to the node's kubelet.
     private string[] ForKubelets()

@@ -16,7 +16,7 @@ public sealed partial class LabKubernetes : IDisposable
     private readonly IDisposable _cleanup;
     private readonly string _serviceCidrs;
     private readonly ReservedPort[] _ports = [new(), new(), new()];
-    private readonly bool _isRemote;
+    private readonly LabRemoteControl? _remote;
     private readonly int _etcdPort;
     private readonly int _etcdPeerPort;
     private Process? _etcd;
@@ -41,10 +41,10 @@ public sealed partial class LabKubernetes : IDisposable
         AdminKubeconfig = KubeconfigFor("admin", "system:masters", isLocal: true);
     }
 
-    /// <summary>A client of another process's, which it neither starts nor ends.</summary>
-    private LabKubernetes(string folder, Uri url)
+    /// <summary>A client of one that runs outside this guest.</summary>
+    private LabKubernetes(LabRemoteControl remote, string folder, Uri url)
     {
-        (Port, Url, _serviceCidrs, _isRemote) = (url.Port, url.GetLeftPart(UriPartial.Authority), "", true);
+        (Port, Url, _serviceCidrs, _remote) = (url.Port, url.GetLeftPart(UriPartial.Authority), "", remote);
         Folder = Directory.CreateDirectory(Path.Combine(Path.GetTempPath(), LabCleanup.UniqueName("kubernetes"))).FullName;
         _cleanup = LabCleanup.Register(Remove);
         foreach (var file in Directory.GetFiles(folder, "ca.*"))
@@ -68,8 +68,10 @@ public sealed partial class LabKubernetes : IDisposable
 
     public string Folder { get; }
 
-    /// <summary>On loopback.</summary>
     public int Port { get; }
+
+    /// <summary>Where this process reaches it: on loopback, unless it runs outside this guest.</summary>
+    public IPEndPoint Endpoint => new(IPAddress.Parse(new Uri(Local).Host), Port);
 
     /// <summary>Where users find it who are not on this machine.</summary>
     public string Url { get; }
@@ -88,7 +90,7 @@ public sealed partial class LabKubernetes : IDisposable
     /// <summary>Where its etcd takes clients.</summary>
     public string EtcdUrl => string.Create(CultureInfo.InvariantCulture, $"http://127.0.0.1:{_etcdPort}");
 
-    private string Local => _isRemote ? Url : string.Create(CultureInfo.InvariantCulture, $"https://127.0.0.1:{Port}");
+    private string Local => _remote is not null ? Url : string.Create(CultureInfo.InvariantCulture, $"https://127.0.0.1:{Port}");
 
     private string FrontProxyFolder => Path.Combine(Folder, "front-proxy");
 
@@ -101,10 +103,22 @@ public sealed partial class LabKubernetes : IDisposable
     /// <summary>The folder with Kubernetes' programs.</summary>
     public static string Assets => Environment.GetEnvironmentVariable("KUBEBUILDER_ASSETS")!;
 
-    /// <summary>Starts it on loopback at ports that are free; it is ready when this returns.</summary>
+    /// <summary>Starts it on loopback at ports that are free, or outside this guest if a server there offers that. It is ready when this returns.</summary>
     /// <param name="alsoAt">An address at which a <see cref="LabRelay"/> leads to it.</param>
     /// <param name="serviceCidrs">As the agents' <c>--service-cidr</c>.</param>
-    public static LabKubernetes Start(string? alsoAt = null, string? serviceCidrs = null) => Start(alsoAt, serviceCidrs, hasControllers: false);
+    public static LabKubernetes Start(string? alsoAt = null, string? serviceCidrs = null) =>
+        StartOutsideOfGuest(alsoAt, serviceCidrs, podCidrs: null) ?? Start(alsoAt, serviceCidrs, hasControllers: false);
+
+    /// <param name="podCidrs">Null: without controllers.</param>
+    /// <returns>Null without a <see cref="LabRemoteControl.Server"/>.</returns>
+    private static LabKubernetes? StartOutsideOfGuest(string? at, string? serviceCidrs, string? podCidrs)
+    {
+        if (LabRemoteControl.Server is not { } server)
+            return null;
+        var remote = new LabRemoteControl(server);
+        var started = remote.Call(nameof(Start), at ?? $"{server.Address}", serviceCidrs, podCidrs);
+        return new LabKubernetes(remote, started.Folder!, new Uri(started.Url!));
+    }
 
     private static LabKubernetes Start(string? alsoAt, string? serviceCidrs, bool hasControllers)
     {
@@ -146,11 +160,17 @@ public sealed partial class LabKubernetes : IDisposable
     }
 
     /// <summary>SIGKILLs the API server; its etcd keeps what it has.</summary>
-    public void Kill() => End(ref _server);
+    public void Kill()
+    {
+        if (!IsForwarded(nameof(Kill)))
+            End(ref _server);
+    }
 
     /// <summary>Starts the API server again after <see cref="Kill"/>; it is ready when this returns.</summary>
     public void Restart()
     {
+        if (IsForwarded(nameof(Restart)))
+            return;
         _server = LaunchServer();
         AwaitReady();
     }
@@ -158,6 +178,8 @@ public sealed partial class LabKubernetes : IDisposable
     /// <summary>Applies a manifest and waits until its CRDs, if it has any, are served.</summary>
     public void Apply(string manifest)
     {
+        if (IsForwarded(nameof(Apply), manifest))
+            return;
         var file = Path.Combine(Folder, $"{Guid.NewGuid():N}.yaml");
         File.WriteAllText(file, manifest);
         Kubectl("apply", "--server-side", "-f", file);
@@ -181,20 +203,15 @@ public sealed partial class LabKubernetes : IDisposable
     /// <summary>Saves a snapshot of its etcd.</summary>
     public void BackUp()
     {
-        if (_isRemote)
-            LabRemoteControl.Send(nameof(BackUp));
-        else
+        if (!IsForwarded(nameof(BackUp)))
             LabCommand.Run(Path.Combine(Assets, "etcdctl"), "--endpoints", EtcdUrl, "snapshot", "save", BackupFile);
     }
 
     /// <summary>Restores the snapshot with a bumped revision, as Kubernetes' documentation advises. The API server is ready when this returns.</summary>
     public void Restore()
     {
-        if (_isRemote)
-        {
-            LabRemoteControl.Send(nameof(Restore));
+        if (IsForwarded(nameof(Restore)))
             return;
-        }
         Kill();
         var highest = Write();
         End(ref _etcd);
@@ -220,6 +237,9 @@ public sealed partial class LabKubernetes : IDisposable
     }
 
     public void Dispose() => _cleanup.Dispose();
+
+    /// <summary>Calls a method outside this guest, if the control plane runs there.</summary>
+    private bool IsForwarded(string method, params string[] arguments) => _remote?.Call(method, arguments) is not null;
 
     private Process LaunchEtcd()
     {
@@ -332,6 +352,7 @@ public sealed partial class LabKubernetes : IDisposable
     private void Remove()
     {
         Array.ForEach(_ports, port => port.Dispose());
+        _remote?.Dispose();
         EndControllers();
         End(ref _server);
         End(ref _etcd);

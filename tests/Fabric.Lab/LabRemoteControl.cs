@@ -1,62 +1,47 @@
 using System.Net;
 using System.Net.Sockets;
+using System.Text.Json;
 
 namespace Fabric.Lab;
 
-/// <summary>Lets a test in a guest back up and restore the control plane that runs outside of it.</summary>
-public sealed class LabRemoteControl : IAsyncDisposable
+/// <summary>A guest's connection to a <see cref="LabControlPlaneServer"/>. The control plane that it starts there ends with the connection.</summary>
+public sealed class LabRemoteControl : IDisposable
 {
-    public const string Variable = "LAB_CONTROL_PLANE_COMMANDS";
+    /// <summary>Has the server's address and port.</summary>
+    public const string Variable = "LAB_CONTROL_PLANE_SERVER";
 
-    private const string Done = "done";
+    private static readonly TimeSpan s_timeout = TimeSpan.FromMinutes(5);
 
-    private readonly TcpListener _listener;
-    private readonly CancellationTokenSource _stop = new();
-    private readonly Task _serving;
+    private readonly TcpClient _client = new() { ReceiveTimeout = (int)s_timeout.TotalMilliseconds };
+    private readonly Lock _lock = new();
+    private readonly StreamReader _reader;
+    private readonly StreamWriter _writer;
 
-    public LabRemoteControl(LabKubernetes cluster, IPAddress address)
+    internal LabRemoteControl(IPEndPoint server)
     {
-        _listener = new TcpListener(address, 0);
-        _listener.Start();
-        _serving = ServeAsync(cluster);
+        _client.Connect(server);
+        (_reader, _writer) = (new StreamReader(_client.GetStream()), new StreamWriter(_client.GetStream()) { AutoFlush = true });
     }
 
-    /// <summary>The value of <see cref="Variable"/>.</summary>
-    public string Endpoint => $"{_listener.LocalEndpoint}";
+    /// <summary>The server that scripts/test-kernel.sh runs outside this guest; null if there is none.</summary>
+    public static IPEndPoint? Server { get; } = Environment.GetEnvironmentVariable(Variable) is { } endpoint ? IPEndPoint.Parse(endpoint) : null;
 
-    public async ValueTask DisposeAsync()
-    {
-        await _stop.CancelAsync();
-        await _serving.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        _listener.Dispose();
-        _stop.Dispose();
-    }
+    public void Dispose() => _client.Dispose();
 
-    internal static void Send(string command)
+    /// <summary>Calls a method of <see cref="LabKubernetes"/> on the server, and throws its failure.</summary>
+    internal Response Call(string method, params string?[] arguments)
     {
-        using var client = new TcpClient { ReceiveTimeout = (int)TimeSpan.FromMinutes(5).TotalMilliseconds };
-        client.Connect(IPEndPoint.Parse(Environment.GetEnvironmentVariable(Variable)!));
-        new StreamWriter(client.GetStream()) { AutoFlush = true }.WriteLine(command);
-        if (new StreamReader(client.GetStream()).ReadToEnd() is not Done and var answer)
-            throw new LabException(command, 0, answer);
-    }
-
-    private async Task ServeAsync(LabKubernetes cluster)
-    {
-        var commands = new Dictionary<string, Action> { [nameof(cluster.BackUp)] = cluster.BackUp, [nameof(cluster.Restore)] = cluster.Restore };
-        while (true)
+        lock (_lock)
         {
-            using var client = await _listener.AcceptTcpClientAsync(_stop.Token);
-            await using var answer = new StreamWriter(client.GetStream());
-            try
-            {
-                commands[await new StreamReader(client.GetStream()).ReadLineAsync(_stop.Token) ?? ""]();
-                await answer.WriteAsync(Done);
-            }
-            catch (Exception e) when (e is LabException or KeyNotFoundException)
-            {
-                await answer.WriteAsync(e.Message);
-            }
+            _writer.WriteLine(JsonSerializer.Serialize(new Request(method, arguments)));
+            var line = _reader.ReadLine() ?? throw new LabException(method, 0, "the server outside the guest has closed the connection");
+            var response = JsonSerializer.Deserialize<Response>(line)!;
+            return response.Error is null ? response : throw new LabException($"{method}, outside the guest", 0, response.Error);
         }
     }
+
+    internal sealed record Request(string Method, string?[] Arguments);
+
+    /// <param name="Folder">The control plane's, which the guest can read.</param>
+    internal sealed record Response(string? Error, string? Folder = null, string? Url = null);
 }

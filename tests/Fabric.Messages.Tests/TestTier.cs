@@ -1,14 +1,17 @@
 namespace Fabric.Messages.Tests;
 
-/// <summary>How many seeds or random cases a test runs. <c>make test</c> sets <c>TEST_TIER=quick</c>; everything else runs them all.</summary>
+/// <summary>How many seeds or random cases a test runs. The test runner sets <c>TEST_TIER</c>; without it a test runs them all.</summary>
 internal static class TestTier
 {
-    private const int QuickDivisor = 50;
+    private static readonly string? s_name = Environment.GetEnvironmentVariable("TEST_TIER");
 
-    private const int QuickMinimum = 3;
+    public static bool IsQuick => s_name == "quick";
 
-    public static bool IsQuick { get; } = Environment.GetEnvironmentVariable("TEST_TIER") == "quick";
-
-    /// <summary>In the quick tier a fiftieth of <paramref name="all"/>, but at least three.</summary>
-    public static int Cases(int all) => IsQuick ? Math.Min(all, Math.Max(QuickMinimum, all / QuickDivisor)) : all;
+    /// <summary>A hundredth of <paramref name="all"/> in <c>make test</c>, and a tenth in the release gate's simulations.</summary>
+    public static int Cases(int all) => s_name switch
+    {
+        "quick" => Math.Max(1, all / 100),
+        "release" => Math.Max(Math.Min(all, 3), all / 10),
+        _ => all,
+    };
 }

@@ -18,15 +18,16 @@ public sealed class ReportTests
     public void A_part_shows_each_failure_whole_and_equal_skips_once()
     {
         var tests = TrxFile.Parse(Trx);
+        var result = PartResult.Of(tests, tests[0].Duration, default) with { ProcessorTime = TimeSpan.FromSeconds(20) };
 
         Assert.Equal("""
-            part                         1 passed, 2 failed, 2 skipped (1:05)
+            part                         1 passed, 2 failed, 2 skipped (1:05, CPU 0:20)
               skipped 2 of A.BTests: needs root
               FAILED A.BTests.Fails
                 1 < 2
                 at Here()
               FAILED A.BTests.Hangs
-            """, Report.Of("part", PartResult.Of(tests, tests[0].Duration, default), tests).TrimEnd());
+            """, Report.Of("part", result, tests).TrimEnd());
     }
 
     [Fact]

@@ -6,7 +6,8 @@ public sealed class StoredShardsTests : IDisposable
 {
     private static readonly Part s_shard = new("red", TimeSpan.FromMinutes(1), Jobs.OnHost("tests/A", ClassSelection.Of("Red")));
 
-    private static readonly PartResult s_green = new(3, 0, 1, TimeSpan.FromSeconds(61), DateTimeOffset.UnixEpoch);
+    private static readonly PartResult s_green =
+        new(3, 0, 1, TimeSpan.FromSeconds(61), DateTimeOffset.UnixEpoch) { ProcessorTime = TimeSpan.FromSeconds(42), Commit = "c0ffee00" };
 
     private static readonly Dictionary<string, string> s_files = new()
     {
@@ -67,13 +68,34 @@ public sealed class StoredShardsTests : IDisposable
     {
         var stored = Open(CheckoutWith());
         stored.Save(s_shard, s_green, CheckoutWith());
-        Assert.Matches(@"\nred +green +3 +0 +1 +1:01 +1:00 +1970-01-01 00:00\n$", Report.Shards(stored.Status));
+        Assert.Matches(@"\nred +no +green +3 +0 +1 +1:01 +0:42 +1:00 +c0ffee00 +1970-01-01 00:00\n$", Report.Shards(stored.Status));
 
         stored.Save(s_shard, s_green with { Failed = 1 }, CheckoutWith());
         Assert.Equal("failed", Assert.Single(stored.Status).State);
 
-        File.WriteAllText(Assert.Single(_folder.GetFiles()).FullName, "{");
+        File.WriteAllText(Assert.Single(_folder.GetFiles($"red-{stored.Status[0].Hash}.json")).FullName, "{");
         Assert.Equal("missing", Assert.Single(stored.Status).State);
+    }
+
+    [Fact]
+    public void The_last_green_commit_outlasts_a_change_and_a_failure()
+    {
+        Open(CheckoutWith()).Save(s_shard, s_green, CheckoutWith());
+        var changed = CheckoutWith("src/P/Code.cs");
+        var stored = Open(changed);
+        Assert.Matches(@"\nred +no +missing +- +- +- +1:01 +0:42 +1:00 +c0ffee00 ", Report.Shards(stored.Status));
+
+        stored.Save(s_shard, s_green with { Failed = 1, ProcessorTime = TimeSpan.FromSeconds(7), Commit = "deadbeef" }, changed);
+
+        Assert.Matches(@"\nred +no +failed +3 +1 +1 +1:01 +0:07 +1:00 +c0ffee00 ", Report.Shards(stored.Status));
+    }
+
+    [Fact]
+    public void Fewer_seeds_are_no_result_for_all_seeds()
+    {
+        var fewer = s_shard with { Jobs = [(TestJob)s_shard.Jobs[0] with { Tier = Tier.Release }] };
+
+        Assert.NotEqual(ShardInputs.Hash(CheckoutWith(), s_shard, ""), ShardInputs.Hash(CheckoutWith(), fewer, ""));
     }
 
     private static Checkout CheckoutWith(string? changed = null) => new(s_files.Keys.Append(changed).OfType<string>().Distinct().Select(file =>

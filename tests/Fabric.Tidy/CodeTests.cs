@@ -90,7 +90,7 @@ public sealed partial class CodeTests
     [Fact]
     public void Tests_name_only_tiers_that_exist()
     {
-        Find(Tree.CSharp, UnknownTier(), match => $"{match}: the tiers are all, kernel and quick (CONTRIBUTING.md)");
+        Find(Tree.CSharp, UnknownTier(), match => $"{match}: the tiers are release, all and kernel (CONTRIBUTING.md)");
         _findings.AssertNone();
     }
 
@@ -147,7 +147,7 @@ public sealed partial class CodeTests
     [GeneratedRegex(@"\bcatch\s*(\(\s*(System\.)?Exception(\s+\w+)?\s*\)\s*)?\{\s*\}")]
     private static partial Regex EmptyCatch();
 
-    [GeneratedRegex("""Trait\("(?!Tier", "(all|kernel|quick)")[Tt]ier".*?\)""")]
+    [GeneratedRegex("""Trait\("(?!Tier", "(release|all|kernel)")[Tt]ier".*?\)""")]
     private static partial Regex UnknownTier();
 
     [GeneratedRegex(@"\basync\s+[v]oid\b")]

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Fabric.Actors;
 using Fabric.Messages;
+using Fabric.Messages.Tests;
 
 namespace Fabric.Cluster.Tests;
 
@@ -34,7 +35,7 @@ public sealed class NetworkObjectRandomTests
             await world.StopAsync();
         });
 
-    public static TheoryData<int> Seeds() => [.. Enumerable.Range(1, 60)];
+    public static TheoryData<int> Seeds() => [.. Enumerable.Range(1, TestTier.Cases(60))];
 
     private static async Task StepAsync(NetworkWorld world, Draw draw, Dictionary<(string, string), List<string>> asked)
     {

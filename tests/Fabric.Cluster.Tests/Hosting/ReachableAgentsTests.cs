@@ -1,6 +1,7 @@
 using System.Collections.Frozen;
 using Fabric.Contracts;
 using Fabric.Messages;
+using Fabric.Messages.Tests;
 
 namespace Fabric.Cluster.Tests;
 
@@ -120,7 +121,7 @@ public sealed class ReachableAgentsTests
     [Fact]
     public void Random_reachability_changes_move_nothing_and_all_running_nodes_end_up_as_Up()
     {
-        for (var seed = 1; seed <= 50; seed++)
+        for (var seed = 1; seed <= TestTier.Cases(50); seed++)
         {
             var random = new Random(seed);
             SimulatedLoop.Run(async time =>

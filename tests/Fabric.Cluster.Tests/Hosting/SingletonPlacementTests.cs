@@ -1,5 +1,6 @@
 using Fabric.Contracts;
 using Fabric.Messages;
+using Fabric.Messages.Tests;
 
 namespace Fabric.Cluster.Tests;
 
@@ -104,7 +105,7 @@ public sealed class SingletonPlacementTests
     [Fact]
     public void With_random_candidates_there_is_at_most_one_leader_and_eventually_one()
     {
-        for (var seed = 1; seed <= 50; seed++)
+        for (var seed = 1; seed <= TestTier.Cases(50); seed++)
         {
             var random = new Random(seed);
             SimulatedLoop.Run(async time =>

@@ -32,6 +32,7 @@ public sealed class StreamReplicaTests
     [Theory]
     [InlineData(2)]
     [InlineData(2 * SnapshotLineage.MaxRanges)]
+    [Trait("Tier", "release")]
     public void A_store_that_has_pruned_a_replicas_events_is_left_alone(int writers) => Run(async () =>
     {
         _rules = PruneAll;

@@ -11,6 +11,7 @@ public sealed class DryRunTests(DryRunLab lab) : IClassFixture<DryRunLab>
 {
     [SkippableFact]
     [Trait("Shard", "native")]
+    [Trait("Tier", "release")]
     public Task The_running_version_would_change_nothing() => lab.TestAsync(async () =>
     {
         using var pod = await lab.First.AddPodAsync(ipv6: true);

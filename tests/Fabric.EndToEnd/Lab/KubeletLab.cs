@@ -54,15 +54,14 @@ public class KubeletLab : IAsyncLifetime
             return Task.CompletedTask;
         var underlay = _underlay = Keep(LabUnderlay.Create(ipv6: HasIpv6Underlay));
         underlay.ConnectOutside(OutsideAddress);
-        if (LabKubernetes.Inherited() is { } outsideOfGuest)
-        {
-            _cluster = Keep(outsideOfGuest);
+        // The API server also connects to the kubelets, so one outside the guest joins their link.
+        var isOutsideOfGuest = LabRemoteControl.Server is not null;
+        if (isOutsideOfGuest)
             underlay.TakeNic("eth0");
-        }
-        else
+        _cluster = Keep(LabKubernetes.StartForNodes(ServerAddress, PodCidrs, ServiceCidrs));
+        if (!isOutsideOfGuest)
         {
             underlay.Namespace.Ip("address", "add", $"{ServerAddress}/24", "dev", LabUnderlay.Device);
-            _cluster = Keep(LabKubernetes.StartForNodes(ServerAddress, PodCidrs, ServiceCidrs));
             _relay = new LabRelay(underlay.Namespace, IPAddress.Parse(ServerAddress), _cluster.Port, _cluster.Port);
         }
         for (var i = 0; i < 2; i++)

@@ -69,7 +69,7 @@ public abstract class KubernetesLab(int nodeCount, bool isStore, params (string 
     {
         _server = LabApi.Start(ServerAddress, Path.Combine(AppContext.BaseDirectory, "crds"), serviceCidrs: _serviceCidrs);
         underlay.Namespace.Ip("address", "add", $"{ServerAddress}/24", "dev", LabUnderlay.Device);
-        _relay = new LabRelay(underlay.Namespace, IPAddress.Parse(ServerAddress), _server.Port, _server.Port);
+        _relay = new LabRelay(underlay.Namespace, IPAddress.Parse(ServerAddress), _server.Port, _server.Endpoint);
     }
 
     protected override void Prepare(EndToEndNode node)

@@ -7,7 +7,7 @@ internal static class Shipped
 {
     public static string Agent { get; } = Path.Combine(LabCheckout.Out, "fabric-node");
 
-    /// <summary>The agent of an earlier release, where <c>make test-all</c> or <c>make upgrade</c> has built it; null elsewhere.</summary>
+    /// <summary>The agent of an earlier release, where a shard or <c>make upgrade</c> has built it; null elsewhere.</summary>
     public static string? ReleasedAgent { get; } = Environment.GetEnvironmentVariable("RELEASED_AGENT");
 
     /// <summary>Likewise an agent that can't read the newest format of journals. The last release may read it.</summary>

@@ -9,6 +9,7 @@ using Fabric.Messages;
 namespace Fabric.Node.Tests.Kubernetes;
 
 /// <summary>Events on a real API server, as kubectl then shows them.</summary>
+[Trait("Tier", "release")]
 public sealed class RealKubernetesTests
 {
     [SkippableFact]

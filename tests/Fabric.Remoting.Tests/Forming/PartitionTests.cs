@@ -9,6 +9,7 @@ public sealed class PartitionTests : ClusterBench
     [InlineData(true, true)]
     [InlineData(true, false)]
     [InlineData(false, true)]
+    [Trait("Tier", "release")]
     public async Task One_end_of_a_broken_path_is_a_client_until_it_heals(bool isForwardCut, bool isReverseCut)
     {
         var agents = await StartAsync(3);
@@ -51,6 +52,7 @@ public sealed class PartitionTests : ClusterBench
     }
 
     [Fact]
+    [Trait("Tier", "release")]
     public void Each_end_of_a_broken_path_reports_only_the_other()
     {
         AgentObservation[] members = [Member("a", "b"), Member("b", "a"), Member("c")];

@@ -8,7 +8,7 @@ namespace Fabric.TestRunner;
 /// <param name="Traits">Those of the whole class, each on a line of its own directly above it.</param>
 internal sealed record TestClass(string FullName, string Key, IReadOnlyList<string> Files, ILookup<string, string> Traits)
 {
-    public bool IsSlow => Traits["Tier"].Contains("all");
+    public bool IsSlow => Traits["Tier"].Any(tier => tier is "release" or "all");
 
     public IEnumerable<string> Features => Traits["Feature"];
 }

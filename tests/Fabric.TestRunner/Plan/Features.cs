@@ -12,7 +12,7 @@ internal static class Features
     /// <summary>One part for each project and datapath. A guest has one processor, so each end-to-end class gets its own.</summary>
     public static IReadOnlyList<Part> Of(Checkout checkout, string feature) =>
     [
-        .. from job in Shards.Of(checkout).Except([Shards.Native]).SelectMany(shard => shard.Jobs).OfType<TestJob>()
+        .. from job in Shards.Of(checkout).Where(shard => !shard.IsSelection).SelectMany(shard => shard.Jobs).OfType<TestJob>()
            where job is { Kernel: not Kernel.Debian, Release: null } && !job.Needs.HasFlag(Needs.Images)
            from selected in checkout.ClassesOf(job.Project)
            where job.Classes.Contains(selected) && selected.Features.Contains(feature)

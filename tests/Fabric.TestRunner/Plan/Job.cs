@@ -13,6 +13,14 @@ internal enum Kernel
     Debian,
 }
 
+/// <summary>How many seeds and random cases the tests run. They read it from the variable TEST_TIER.</summary>
+internal enum Tier
+{
+    Quick,
+    Release,
+    All,
+}
+
 /// <summary>One process of a part, in namespaces of its own.</summary>
 /// <param name="Project">The folder of the project that must be built, from the root.</param>
 internal abstract record Job(string Project, Kernel Kernel)
@@ -43,6 +51,9 @@ internal sealed record TestJob(string Project, Kernel Kernel, ClassSelection Cla
 
     /// <summary>Whether it is no failure if the condition selects no test.</summary>
     public bool MayBeEmpty { get; init; }
+
+    /// <summary>Null: that of the run.</summary>
+    public Tier? Tier { get; init; }
 }
 
 /// <summary>A project's program, which counts as one test that passes with the exit code 0.</summary>
@@ -62,10 +73,12 @@ internal enum Needs
     Ui = 16,
     Images = 32,
     Package = 64,
-    EarlierAgents = 128,
-    Arm64 = 256,
-    Browser = 512,
-    HistoryServer = 1024,
+    ReleasedAgent = 128,
+    OlderFormatAgent = 256,
+    Arm64 = 512,
+    Emulator = 1024,
+    Browser = 2048,
+    HistoryServer = 4096,
     Programs = Plugin | Agent | Cli | HistoryServer,
 }
 
@@ -87,9 +100,17 @@ internal sealed record Part(string Name, TimeSpan Budget, params IReadOnlyList<J
     /// <summary>Whether it needs nothing but processors, and has no deadline to meet.</summary>
     public bool IsBackground { get; init; }
 
+    /// <summary>Whether a release needs this shard to be green.</summary>
+    public bool IsInGate { get; init; }
+
+    /// <summary>Whether this shard runs a selection of the other shards' tests.</summary>
+    public bool IsSelection { get; init; }
+
     public Lane Lane => Jobs.Min(PriorityOf);
 
     public Needs Needs => Jobs.Aggregate(Needs.None, (all, job) => all | job.Needs);
+
+    public static Needs NeedsOf(IEnumerable<Part> parts) => parts.Aggregate(Needs.None, (all, part) => all | part.Needs);
 
     /// <summary>Only a guest gets a guest's priority. With it, the many processes of a lab on the host would starve the other parts.</summary>
     public Lane PriorityOf(Job job) => job.Kernel != Kernel.Host ? Lane.Guest : IsBackground ? Lane.Background : Lane.Host;

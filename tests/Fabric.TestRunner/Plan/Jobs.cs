@@ -3,7 +3,8 @@ namespace Fabric.TestRunner;
 /// <summary>Creates the jobs of the test projects, with what each project always needs.</summary>
 internal static class Jobs
 {
-    public const string EndToEnd = "tests/Fabric.EndToEnd", KernelTests = "tests/Fabric.Kernel", NodeTests = "tests/Fabric.Node.Tests";
+    public const string EndToEnd = "tests/Fabric.EndToEnd", KernelTests = "tests/Fabric.Kernel", NodeTests = "tests/Fabric.Node.Tests",
+        Simulation = "tests/Fabric.Simulation";
 
     /// <summary>Tests with the trait Tier=kernel need modules that small kernels lack.</summary>
     public static TestJob OnHost(string project, ClassSelection? classes = null) =>
@@ -17,6 +18,9 @@ internal static class Jobs
         };
 
     public static TestJob Needing(this TestJob job, Needs more) => job with { Needs = job.Needs | more };
+
+    /// <summary>Its labs get real control planes, which run outside the guest.</summary>
+    public static TestJob WithKubernetes(this TestJob job) => job with { KubernetesOption = "--control-planes" };
 
     public static TestJob Where(this TestJob job, string condition) => job with { Condition = job.Condition is null ? condition : $"{job.Condition}&{condition}" };
 

@@ -5,9 +5,10 @@ namespace Fabric.TestRunner;
 /// <summary>The full tier. A new test project joins the shard <c>unit</c> by itself, and a new end-to-end class the shard <c>pods</c>.</summary>
 internal static class Shards
 {
-    public static readonly TimeSpan Budget = TimeSpan.FromMinutes(90);
+    /// <summary>One night.</summary>
+    public static readonly TimeSpan Budget = TimeSpan.FromHours(6);
 
-    private const string Bench = "bench/Fabric.Bench", Demo = "tests/Fabric.Demo", Simulation = "tests/Fabric.Simulation";
+    private const string Bench = "bench/Fabric.Bench", Demo = "tests/Fabric.Demo";
 
     /// <summary>The end-to-end classes that make sense on the kernel datapath only.</summary>
     private static readonly string[] s_encryption = ["Encryption/Encrypt*", "Encryption/OtherPrograms"], s_cluster = ["UserCluster/*"];
@@ -23,8 +24,10 @@ internal static class Shards
         ("guides", 20, Needs.Images, ["GuideExample", "Routing/RoutingGuide", "Services/KubeletService", "Egress/KubeletEgress"]),
         ("ip-pools-guide", 10, Needs.Images, ["IpPools/KubeletPool"]),
         ("ip-pools", 10, Needs.None, ["IpPools/*"]),
-        ("packages", 10, Needs.Images | Needs.Package | Needs.Arm64, ["Image", "ImageContent", "Package", "Arm64"]),
-        ("upgrade", 10, Needs.EarlierAgents, ["*Upgrade", "Checks/DryRun"]),
+        ("packages", 10, Needs.Images | Needs.Package, ["Image", "ImageContent", "Package"]),
+        ("arm64", 10, Needs.Images | Needs.Package | Needs.Arm64 | Needs.Emulator, ["Arm64"]),
+        ("upgrade", 10, Needs.ReleasedAgent, ["Upgrade"]),
+        ("format-upgrade", 10, Needs.OlderFormatAgent, ["FinalUpgrade", "Checks/DryRun"]),
         ("model", 10, Needs.None, ["Model/*"]),
         ("service-incidents", 20, Needs.None, ["Diagnosis/ServiceIncident"]),
         ("policy-incidents", 20, Needs.None, ["Diagnosis/PolicyIncident"]),
@@ -37,36 +40,30 @@ internal static class Shards
         ("services", 15, Needs.None, ["*Service*"]),
         ("addresses", 15, Needs.None, ["VirtualIps/*", "Egress/*"]),
         ("routing", 15, Needs.None, ["Routing/*", "Bgp/*"]),
-        ("compatibility", 15, Needs.EarlierAgents, ["Compatibility/*", "SecondaryInterfaces", "*Network"]),
+        ("compatibility", 15, Needs.ReleasedAgent, ["Compatibility/*", "SecondaryInterfaces", "*Network"]),
         ("membership", 15, Needs.None, ["AgentCluster", "Cluster", "Etcd", "Kubernetes*", "Membership", "TroubledApi", "Monitoring/*"]),
         ("recovery", 15, Needs.None, ["Agent*", "Crash", "Journal*", "OvsRestart", "Past", "StoreRecovery", "Trace", "Cause", "Verify"]),
     ];
-
-    /// <summary>Repeats each feature's main path from the other shards. It shows quickly whether the native compiler has left out needed code.</summary>
-    public static Part Native { get; } =
-        new("native", Minutes(10), OnHost(EndToEnd).Where("Shard=native").Needing(Needs.Ui), InGuest(KernelTests).Where("Shard=native"));
 
     public static IReadOnlyList<Part> Of(Checkout checkout)
     {
         Part[] named =
         [
-            Native,
-            new("kernel-cluster", Minutes(20), InGuest(EndToEnd, ClassSelection.Of(s_cluster)).Needing(Needs.Images)
-                with { KubernetesOption = "--control-plane" }),
+            new("kernel-cluster", Minutes(20), InGuest(EndToEnd, ClassSelection.Of(s_cluster)).Needing(Needs.Images).WithKubernetes()),
             new("kernel-encryption", Minutes(15), InGuest(EndToEnd, new(s_encryption, ["*Image"])), InGuest(KernelTests, ClassSelection.Of("Encryption/*"))),
             new("kernel-image", Minutes(5), InGuest(EndToEnd, ClassSelection.Of("Encryption/EncryptedImage")).Needing(Needs.Images)),
             new("kernel-routing", Minutes(15), InGuest(EndToEnd, ClassSelection.Of("Bgp/*", "Routing/DirectRouting", "Routing/RoutingMode"))),
-            new("kernel-domain-names", Minutes(15), InGuest(EndToEnd, ClassSelection.Of("DomainNames/*")) with { KubernetesOption = "--api-server-inside" }),
+            new("kernel-domain-names", Minutes(15), InGuest(EndToEnd, ClassSelection.Of("DomainNames/*")).WithKubernetes()),
             .. ((string[])["Node", "Policy", "Service"]).Select(kind => new Part($"kernel-{kind.ToLowerInvariant()}-incidents", Minutes(20),
-                InGuest(EndToEnd, ClassSelection.Of($"Diagnosis/{kind}Incident")) with { KubernetesOption = "--api-server-inside" })),
+                InGuest(EndToEnd, ClassSelection.Of($"Diagnosis/{kind}Incident")).WithKubernetes())),
             new("kernel-ip-pools", Minutes(15),
-                InGuest(EndToEnd, ClassSelection.Of("IpPools/PoolAgent", "IpPools/RoutedPool")) with { KubernetesOption = "--api-server-inside" }),
-            new("kernel-archive", Minutes(10), InGuest(EndToEnd, ClassSelection.Of("Archive/DeadNode")) with { KubernetesOption = "--api-server-inside" }),
+                InGuest(EndToEnd, ClassSelection.Of("IpPools/PoolAgent", "IpPools/RoutedPool")).WithKubernetes()),
+            new("kernel-archive", Minutes(10), InGuest(EndToEnd, ClassSelection.Of("Archive/DeadNode")).WithKubernetes()),
+            // The API server must be in the guest, because it connects to the history server.
             new("kernel-teams", Minutes(20), InGuest(EndToEnd, ClassSelection.Of("Archive/TeamIsolation")) with { KubernetesOption = "--api-server-inside" }),
-            new("kernel-model", Minutes(20), InGuest(EndToEnd, ClassSelection.Of("Model/*")) with { KubernetesOption = "--api-server-inside" }),
+            new("kernel-model", Minutes(20), InGuest(EndToEnd, ClassSelection.Of("Model/*")).WithKubernetes()),
             new("kernel-recovery", Minutes(10), InGuest(EndToEnd, ClassSelection.Of("HostChanges", "Journal*", "OvsRestart"))),
-            new("kernel-networks", Minutes(15), InGuest(EndToEnd, ClassSelection.Of("ProviderNetwork", "VirtualNetwork"))
-                with { KubernetesOption = "--api-server-inside" }),
+            new("kernel-networks", Minutes(15), InGuest(EndToEnd, ClassSelection.Of("ProviderNetwork", "VirtualNetwork")).WithKubernetes()),
             new("kernel-features", Minutes(15), InGuest(KernelTests, new(null, ["Encryption/*"]))),
             new("kernel-pipeline", Minutes(15),
                 InGuest(NodeTests, ClassSelection.Of("*Traffic", "Pipeline/PipelineSecurity")),
@@ -90,12 +87,15 @@ internal static class Shards
         Part[] simulations =
         [
             new("simulation-cluster", Minutes(20), OnHost(Simulation, ClassSelection.Of("Cluster/ClusterSimulation"))),
+            new("simulation-kubernetes", Minutes(20), OnHost(Simulation, ClassSelection.Of("Cluster/KubernetesSimulation"))),
             new("simulation-node", Minutes(20), OnHost(Simulation, ClassSelection.Of("Machine/*", "Node/*"))),
-            new("simulation-features", Minutes(20), OnHost(Simulation, new(null, ["Cluster/ClusterSimulation", "Machine/*", "Node/*"]))),
+            new("simulation-features", Minutes(20),
+                OnHost(Simulation, new(null, ["Cluster/ClusterSimulation", "Cluster/KubernetesSimulation", "Machine/*", "Node/*"]))),
         ];
         var others = checkout.TestProjects.Except(named.Concat(simulations).SelectMany(shard => shard.Jobs)
             .Where(job => job is { Kernel: Kernel.Host, Release: null }).Select(job => job.Project));
-        return [.. named, new("unit", Minutes(10), [.. others.Where(project => project != KernelTests).Select(project => OnHost(project))]), .. simulations];
+        var unit = new Part("unit", Minutes(10), [.. others.Where(project => project != KernelTests).Select(project => OnHost(project))]);
+        return ReleaseGate.MarkIn([.. ReleaseGate.Selections, .. named, unit, .. simulations]);
     }
 
     /// <summary>The end-to-end classes that run on the userspace datapath.</summary>

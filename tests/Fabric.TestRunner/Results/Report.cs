@@ -7,7 +7,8 @@ namespace Fabric.TestRunner;
 internal sealed record Timing(string Name, TimeSpan Duration, TimeSpan Budget);
 
 /// <param name="Result">Null if this tree has none.</param>
-internal sealed record ShardStatus(string Shard, string Hash, TimeSpan Budget, PartResult? Result)
+/// <param name="LastGreen">For any tree; null if the shard has never been green on this machine.</param>
+internal sealed record ShardStatus(string Shard, string Hash, TimeSpan Budget, PartResult? Result, bool IsInGate, PartResult? LastGreen)
 {
     public string State => Result is null ? "missing" : Result.IsGreen ? "green" : "failed";
 }
@@ -24,7 +25,7 @@ internal static class Report
     /// <summary>A part's line, and below it every skip and every failure.</summary>
     public static string Of(string part, PartResult result, IReadOnlyList<TestResult> tests)
     {
-        var text = new StringBuilder($"{part,-28} {Count(result)} ({Format(result.Duration)})\n");
+        var text = new StringBuilder($"{part,-28} {Count(result)} ({Format(result.Duration)}, CPU {Format(result.ProcessorTime)})\n");
         foreach (var same in tests.Where(test => test.Outcome == Outcome.Skipped).GroupBy(test => (Class: ClassOf(test.Name), test.Detail)))
             text.Append($"  skipped {(same.Count() == 1 ? same.First().Name : $"{same.Count()} of {same.Key.Class}")}: {same.Key.Detail}\n");
         foreach (var test in tests.Where(test => test.Outcome == Outcome.Failed))
@@ -37,11 +38,18 @@ internal static class Report
         timings.OrderByDescending(timing => timing.Duration).Where((timing, rank) => rank < SlowestCount || timing.Duration > timing.Budget)
             .Select(timing => new[] { Format(timing.Duration), Format(timing.Budget), timing.Duration > timing.Budget ? "over" : "", timing.Name }));
 
-    public static string Shards(IEnumerable<ShardStatus> shards) => Table(["SHARD", "RESULT", "PASSED", "FAILED", "SKIPPED", "TIME", "BUDGET", "ENDED (UTC)"],
-        shards.Select(shard => shard.Result is { } result
-            ? [shard.Shard, shard.State, $"{result.Passed}", $"{result.Failed}", $"{result.Skipped}", Format(result.Duration), Format(shard.Budget),
-                result.Ended.UtcDateTime.ToString("yyyy-MM-dd HH:mm", CultureInfo.InvariantCulture)]
-            : new[] { shard.Shard, shard.State, "-", "-", "-", "-", Format(shard.Budget), "-" }));
+    public static string Shards(IEnumerable<ShardStatus> shards) =>
+        Table(["SHARD", "GATE", "RESULT", "PASSED", "FAILED", "SKIPPED", "TIME", "CPU", "BUDGET", "LAST GREEN ON", "AT (UTC)"], shards.Select(RowOf));
+
+    /// <summary>A shard without a result for this tree has the times of its last green run.</summary>
+    private static string[] RowOf(ShardStatus shard)
+    {
+        string[] counts = shard.Result is { } result ? [$"{result.Passed}", $"{result.Failed}", $"{result.Skipped}"] : ["-", "-", "-"];
+        string[] times = (shard.Result ?? shard.LastGreen) is { } timed ? [Format(timed.Duration), Format(timed.ProcessorTime)] : ["-", "-"];
+        string[] lastGreen = shard.LastGreen is { } green
+            ? [green.Commit ?? "unknown", green.Ended.UtcDateTime.ToString("yyyy-MM-dd HH:mm", CultureInfo.InvariantCulture)] : ["-", "-"];
+        return [shard.Shard, shard.IsInGate ? "yes" : "no", shard.State, .. counts, .. times, Format(shard.Budget), .. lastGreen];
+    }
 
     private static string ClassOf(string test) => Path.ChangeExtension(test.Split('(')[0], null);
 

@@ -43,7 +43,8 @@ internal static partial class ShardInputs
     /// <summary>The runner is no input, so that a change to one shard's definition leaves the other results valid. This is what the runner decides.</summary>
     private static string Describe(Checkout checkout, Job job) => $"{job.Project} {job.Kernel} {job.KubernetesOption} {job.Release} " + job switch
     {
-        TestJob tests => $"{tests.Condition} {string.Join(' ', checkout.ClassesOf(job.Project).Where(tests.Classes.Contains).Select(found => found.FullName))}",
+        TestJob tests => $"{tests.Condition} {tests.Tier} "
+            + string.Join(' ', checkout.ClassesOf(job.Project).Where(tests.Classes.Contains).Select(found => found.FullName)),
         ProgramJob program => string.Join(' ', program.Arguments),
         _ => throw new System.Diagnostics.UnreachableException($"{job}"),
     };

@@ -7,7 +7,8 @@ internal sealed class StoredShards(Checkout checkout, IReadOnlyList<Part> shards
     private readonly Dictionary<Part, string> _hashes =
         shards.AsParallel().ToDictionary(shard => shard, shard => ShardInputs.Hash(checkout, shard, environment));
 
-    public IReadOnlyList<ShardStatus> Status => [.. shards.Select(shard => new ShardStatus(shard.Name, _hashes[shard], shard.Budget, Find(shard)))];
+    public IReadOnlyList<ShardStatus> Status =>
+        [.. shards.Select(shard => new ShardStatus(shard.Name, _hashes[shard], shard.Budget, Find(shard), shard.IsInGate, store.FindLastGreen(shard.Name)))];
 
     /// <summary>Null for a part that is not a whole shard.</summary>
     public PartResult? Find(Part part) => _hashes.TryGetValue(part, out var hash) ? store.Find(part.Name, hash) : null;

@@ -1,7 +1,7 @@
 namespace Fabric.TestRunner;
 
 /// <summary>How many parts run at a time.</summary>
-/// <param name="IsShared">Whether many guests and other parts compete. Then guests get half of the processors, and others take their places afterwards.</param>
+/// <param name="IsShared">Whether guests compete with parts on the host. Then guests get half of the processors.</param>
 internal sealed record Capacity(int Processors, bool IsShared)
 {
     public bool Admits(Lane next, IReadOnlyCollection<Lane> running)

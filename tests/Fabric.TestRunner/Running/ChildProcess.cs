@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Globalization;
 using Fabric.Lab;
 
 namespace Fabric.TestRunner;
@@ -15,14 +16,19 @@ internal static class ChildProcess
         (await RunAsync(new ProcessStartInfo("sh", ["-c", "exec \"$@\" >&2", "sh", .. command]), cancellationToken)).ExitCode == 0;
 
     /// <param name="environment">All its variables.</param>
-    public static async Task<int> LogAsync(
+    /// <returns>Its exit code, and the processor time of all its processes that were waited for.</returns>
+    public static async Task<(int ExitCode, TimeSpan ProcessorTime)> LogAsync(
         IReadOnlyList<string> command, IReadOnlyDictionary<string, string> environment, string logFile, CancellationToken cancellationToken)
     {
-        var start = new ProcessStartInfo("sh", ["-c", "exec \"$@\" >\"$0\" 2>&1", logFile, .. command]);
+        // Standard output gets only the seconds in user mode and in the kernel.
+        const string Timed = """TIMEFORMAT='%U %S'; { time { "$@"; } >"$0" 2>&1; } 2>&1""";
+        var start = new ProcessStartInfo("bash", ["-c", Timed, logFile, .. command]) { RedirectStandardOutput = true };
         start.Environment.Clear();
         foreach (var (name, value) in environment)
             start.Environment[name] = value;
-        return (await RunAsync(start, cancellationToken)).ExitCode;
+        var (exitCode, times) = await RunAsync(start, cancellationToken);
+        var seconds = times.Split(' ', StringSplitOptions.RemoveEmptyEntries).Sum(time => double.Parse(time, CultureInfo.InvariantCulture));
+        return (exitCode, TimeSpan.FromSeconds(seconds));
     }
 
     private static async Task<(int ExitCode, string Output)> RunAsync(ProcessStartInfo start, CancellationToken cancellationToken)

@@ -6,9 +6,12 @@ using Fabric.Lab;
 
 namespace Fabric.TestRunner;
 
+/// <summary>What one or more jobs have shown, and what they have cost.</summary>
+internal sealed record JobResult(IReadOnlyList<TestResult> Tests, TimeSpan ProcessorTime = default);
+
 /// <summary>Runs jobs. Each leaves NAME.log and NAME.trx in the result folder.</summary>
-/// <param name="tier">The value of TEST_TIER, by which tests choose their number of seeds.</param>
-internal sealed partial class JobRunner(Checkout checkout, Machine machine, Builder builder, string resultFolder, string tier)
+/// <param name="tier">For jobs that name none.</param>
+internal sealed partial class JobRunner(Checkout checkout, Machine machine, Builder builder, string resultFolder, Tier tier)
 {
     private const int ShownLogLines = 60;
 
@@ -19,7 +22,7 @@ internal sealed partial class JobRunner(Checkout checkout, Machine machine, Buil
     private readonly Lazy<Task<string>> _vstest = new(async () => Path.Combine(
         (await ChildProcess.CaptureAsync(["dotnet", "msbuild", "tests/Fabric.TestRunner", "-getProperty:MSBuildToolsPath"], default)).Output, "vstest.console.dll"));
 
-    public async Task<List<TestResult>> RunAsync(string name, Job job, Lane lane, CancellationToken cancellationToken)
+    public async Task<JobResult> RunAsync(string name, Job job, Lane lane, CancellationToken cancellationToken)
     {
         var files = Path.Combine(resultFolder, name);
         foreach (var ending in (string[])["trx", "left"])
@@ -27,11 +30,12 @@ internal sealed partial class JobRunner(Checkout checkout, Machine machine, Buil
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         deadline.CancelAfter(s_timeout);
         var began = Stopwatch.GetTimestamp();
+        var processorTime = TimeSpan.Zero;
         string? fault;
         try
         {
             string[] command = [.. Launcher(job, files, lane), .. await CommandAsync(job, name)];
-            var exitCode = await ChildProcess.LogAsync(command, EnvironmentOf(job), $"{files}.log", deadline.Token);
+            (var exitCode, processorTime) = await ChildProcess.LogAsync(command, EnvironmentOf(job), $"{files}.log", deadline.Token);
             fault = exitCode == 0 ? null : $"it ended with status {exitCode}";
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
@@ -46,7 +50,7 @@ internal sealed partial class JobRunner(Checkout checkout, Machine machine, Buil
             tests.Add(new TestResult(name, Outcome.Failed, Detail: string.Join('\n', [$"{fault}; {files}.log ends with:", .. log.TakeLast(ShownLogLines)])));
         if (File.Exists($"{files}.left") && File.ReadAllText($"{files}.left").Trim() is { Length: > 0 } left)
             tests.Add(new TestResult($"{name}: cleanup", Outcome.Failed, Detail: $"the tests left behind (gone now):\n{left}"));
-        return tests;
+        return new JobResult(tests, processorTime);
     }
 
     private static List<TestResult> ReadTests(string file)
@@ -77,7 +81,7 @@ internal sealed partial class JobRunner(Checkout checkout, Machine machine, Buil
         if (job is not TestJob tests)
             return ["dotnet", assembly, .. ((ProgramJob)job).Arguments];
         var filter = string.Join('&', new[] { tests.Classes.FilterFor(checkout.ClassesOf(job.Project)), tests.Condition }.OfType<string>());
-        var hang = Environment.GetEnvironmentVariable("FABRIC_TEST_HANG") ?? (tier == "quick" ? "8m" : "40m");
+        var hang = Environment.GetEnvironmentVariable("FABRIC_TEST_HANG") ?? (tier == Tier.Quick ? "8m" : "40m");
         return
         [
             "dotnet", await _vstest.Value, assembly, "--nologo", $"--ResultsDirectory:{resultFolder}", $"--logger:trx;LogFileName={name}.trx",
@@ -90,10 +94,10 @@ internal sealed partial class JobRunner(Checkout checkout, Machine machine, Buil
     /// <summary>Only what is meant for tests is inherited: daemons take other variables for options, and clients for a proxy's address.</summary>
     private Dictionary<string, string> EnvironmentOf(Job job)
     {
-        var variables = new Dictionary<string, string>(builder.EarlierAgents)
+        var variables = new Dictionary<string, string>(builder.Variables)
         {
             ["LC_ALL"] = "C.UTF-8",
-            ["TEST_TIER"] = tier,
+            ["TEST_TIER"] = $"{(job as TestJob)?.Tier ?? tier}".ToLowerInvariant(),
             ["LAB_DATAPATH"] = "userspace",
             // What tests share, such as a daemon, ends when their process exits. By default that is killed 100 ms after the last test.
             ["VSTEST_TESTHOST_SHUTDOWN_TIMEOUT"] = "30000",

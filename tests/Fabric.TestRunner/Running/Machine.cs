@@ -13,10 +13,16 @@ internal sealed record Machine(bool CanIsolate, bool NeedsGuest, string Kubernet
     public static string Cache { get; } = Path.Combine(
         Environment.GetEnvironmentVariable("XDG_CACHE_HOME") is { Length: > 0 } cache ? cache : $"{Environment.GetEnvironmentVariable("HOME")}/.cache", "fabric");
 
+    /// <summary>Where jobs leave their logs.</summary>
+    public static string ResultFolder { get; } = Directory.CreateDirectory(Path.Combine(LabCheckout.Root, "TestResults")).FullName;
+
     /// <summary>Why so many tests are skipped that a shard's result proves little; null if nothing is missing.</summary>
     public string? Shortcoming => !Environment.IsPrivilegedProcess ? "many tests need root" : Kubernetes.Length == 0 ? "many tests need kube-apiserver" : null;
 
     public static string Script(string name) => Path.Combine(LabCheckout.Root, "scripts", name);
+
+    public static Task<bool> NeedsGuestAsync(CancellationToken cancellationToken) =>
+        ChildProcess.SucceedsAsync([Script("guest.sh"), "--needed"], cancellationToken);
 
     /// <summary>Installs the tools; null if that fails.</summary>
     /// <param name="withSlowTools">Also those that only tests with the trait Tier=all use.</param>
@@ -34,7 +40,7 @@ internal sealed record Machine(bool CanIsolate, bool NeedsGuest, string Kubernet
         }
         var canIsolate = Environment.GetEnvironmentVariable("FABRIC_TEST_ISOLATE") != "0" && Environment.IsPrivilegedProcess
             && await ChildProcess.SucceedsAsync([.. Isolation, "true"], cancellationToken);
-        return new Machine(canIsolate, await ChildProcess.SucceedsAsync([Script("guest.sh"), "--needed"], cancellationToken), kubernetes.Output);
+        return new Machine(canIsolate, await NeedsGuestAsync(cancellationToken), kubernetes.Output);
     }
 
     /// <summary>What a shard's result depends on besides the checkout: the versions of the programs that tests run, and variables that change tests.</summary>

@@ -4,6 +4,7 @@ using Fabric.Node.Tests;
 namespace Fabric.Ui.Tests.Hosting;
 
 /// <summary>Runs <c>fabric ui</c> as a process. The CLI replaces itself with the web UI's executable.</summary>
+[Trait("Tier", "release")]
 public sealed class CommandTests : IDisposable
 {
     private static readonly TimeSpan s_timeout = TimeSpan.FromMinutes(2);

@@ -11,6 +11,7 @@ using Microsoft.Extensions.Time.Testing;
 namespace Fabric.Cluster.Tests;
 
 /// <summary>Who may speak to etcd: passwords, tokens, certificates, and what a refusal says.</summary>
+[Trait("Tier", "release")]
 public sealed class EtcdAccessTests
 {
     private const string Login = "/etcdserverpb.Auth/Authenticate";

@@ -7,6 +7,7 @@ using Microsoft.Extensions.Time.Testing;
 namespace Fabric.Cluster.Tests;
 
 /// <summary>Three members, of which some fail.</summary>
+[Trait("Tier", "release")]
 public sealed class EtcdMembersTests : IDisposable
 {
     private static readonly PersistenceId A = new("mesh", "a");

@@ -17,6 +17,7 @@ public abstract class ArchiveContract
     [InlineData(1, 0.0)]
     [InlineData(2, 0.1)]
     [InlineData(3, 0.3)]
+    [Trait("Tier", "release")]
     public async Task Every_range_reads_as_from_the_nodes_own_files_whichever_writes_fail(int seed, double failures)
     {
         await using var rig = await ArchivedNodeRig.StartAsync(NewStore());

@@ -3,6 +3,7 @@ using Fabric.HistoryServer;
 namespace Fabric.Cli.Tests;
 
 [Trait("Feature", "archive")]
+[Trait("Tier", "release")]
 public sealed class NodeExportTests : IDisposable
 {
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("fab-t");

@@ -33,6 +33,7 @@ public sealed class TeamAccessTests(TeamLab lab, ITestOutputHelper output) : ICl
     });
 
     [SkippableFact]
+    [Trait("Tier", "release")]
     public Task A_role_opens_one_namespace_until_it_is_revoked() => lab.TestAsync(async () =>
     {
         lab.Cluster.Kubectl("create", "namespace", "revoked");

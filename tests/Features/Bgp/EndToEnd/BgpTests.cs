@@ -16,6 +16,7 @@ public sealed class BgpTests(BgpLab lab) : IClassFixture<BgpLab>
     private LabBird Router => lab.Routers[0];
 
     [SkippableFact]
+    [Trait("Tier", "release")]
     public Task The_routers_carry_the_pods_packets_between_racks() => lab.TestAsync(async () =>
     {
         await AwaitPathAsync(lab.First, lab.Third, PathKind.Direct);
@@ -33,6 +34,7 @@ public sealed class BgpTests(BgpLab lab) : IClassFixture<BgpLab>
 
     [SkippableFact]
     [Trait("Shard", "native")]
+    [Trait("Tier", "release")]
     public Task A_LoadBalancer_IP_is_advertised_by_the_nodes_that_can_serve_it() => lab.TestAsync(async () =>
     {
         await PutBalancerAsync(21, "Cluster", lab.Pods[2]);
@@ -273,6 +275,7 @@ public sealed class BgpTests(BgpLab lab) : IClassFixture<BgpLab>
 
     /// <summary>With that capability, even an empty one, BIRD keeps a dead node's routes for two minutes.</summary>
     [SkippableFact]
+    [Trait("Tier", "release")]
     public Task A_peer_without_graceful_restart_is_not_offered_it() => lab.TestAsync(async () =>
     {
         await AwaitPathAsync(lab.Third, lab.First, PathKind.Direct);

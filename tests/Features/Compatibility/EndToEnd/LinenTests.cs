@@ -13,6 +13,7 @@ public sealed class LinenTests(LinenLab lab) : IClassFixture<LinenLab>
     private const string Bridge = "br0";
 
     [SkippableFact]
+    [Trait("Tier", "release")]
     public Task Pods_of_three_nodes_reach_each_other_and_each_broadcast_arrives_once() => lab.TestAsync(async () =>
     {
         var pods = lab.Nodes.Select((node, i) => new LinenPod(node, i + 1)).ToArray();
@@ -79,6 +80,7 @@ public sealed class LinenTests(LinenLab lab) : IClassFixture<LinenLab>
     });
 
     [SkippableFact]
+    [Trait("Tier", "release")]
     public Task A_bridge_of_the_users_own_stays_and_Linens_old_tunnels_are_taken_over() => lab.TestAsync(async () =>
     {
         using var node = lab.NewNode();

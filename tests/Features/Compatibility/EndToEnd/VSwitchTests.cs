@@ -77,6 +77,7 @@ public sealed class VSwitchConfigMapTests(VSwitchConfigMapLab lab) : IClassFixtu
 }
 
 [Trait("Feature", "compatibility")]
+[Trait("Tier", "release")]
 public sealed class VSwitchTests(VSwitchLab lab) : IClassFixture<VSwitchLab>
 {
     [SkippableFact]

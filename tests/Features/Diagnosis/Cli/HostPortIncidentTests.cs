@@ -7,6 +7,7 @@ namespace Fabric.Cli.Tests;
 
 /// <summary>When <c>fabric why</c> blames a denial on a node for unanswered connections to that node's address.</summary>
 [Trait("Feature", "diagnosis")]
+[Trait("Tier", "release")]
 public sealed class HostPortIncidentTests : RecordedIncidentTestBase
 {
     [Theory]

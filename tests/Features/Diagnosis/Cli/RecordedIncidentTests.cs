@@ -10,6 +10,7 @@ namespace Fabric.Cli.Tests;
 
 /// <summary>What <c>fabric why</c> concludes from the files of two nodes.</summary>
 [Trait("Feature", "diagnosis")]
+[Trait("Tier", "release")]
 public sealed class RecordedIncidentTests : RecordedIncidentTestBase
 {
     private static readonly ServiceRecord s_service =

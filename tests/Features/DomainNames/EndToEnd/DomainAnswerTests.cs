@@ -20,6 +20,7 @@ public sealed class DomainAnswerTests(DomainLab lab)
     [SkippableTheory]
     [InlineData("fabric")]
     [InlineData("kube-proxy")]
+    [Trait("Tier", "release")]
     public Task A_cluster_policy_allows_a_name_only_to_the_pod_that_resolved_it(string proxy) => lab.TestAsync(async () =>
     {
         var node = proxy == "fabric" ? lab.First : lab.Second;
@@ -113,6 +114,7 @@ public sealed class DomainAnswerTests(DomainLab lab)
     [InlineData("fabric")]
     [InlineData("kube-proxy")]
     [Trait("Shard", "native")]
+    [Trait("Datapath", "both")]
     public Task Fragmented_truncated_and_TCP_answers_count_and_arrive_unchanged(string proxy) => lab.TestAsync(async () =>
     {
         await using var pod = await lab.AddPodAsync(proxy == "fabric" ? lab.First : lab.Second, "*.example.test");

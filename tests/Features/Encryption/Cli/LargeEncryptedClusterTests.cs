@@ -6,6 +6,7 @@ using Fabric.Messages;
 namespace Fabric.Cli.Tests;
 
 [Trait("Feature", "encryption")]
+[Trait("Tier", "release")]
 public sealed class LargeEncryptedClusterTests : LargeCluster
 {
     [Fact]

@@ -6,6 +6,7 @@ using Fabric.Linux;
 namespace Fabric.EndToEnd;
 
 [Trait("Feature", "encryption")]
+[Trait("Tier", "release")]
 public sealed class MissingModuleTests
 {
     [SkippableFact]

@@ -12,6 +12,7 @@ public sealed class EncryptionSimulationTests
     private static readonly EncryptionMode[] s_modes = Enum.GetValues<EncryptionMode>();
 
     [Fact]
+    [Trait("Tier", "release")]
     public void No_packet_is_lost_while_encryption_is_switched_and_keys_rotate_among_crashes_and_partitions() => Play(6, (world, run) =>
     {
         var routing = run.Random.Pick(Enum.GetValues<RoutingMode>());
@@ -105,6 +106,7 @@ public sealed class EncryptionSimulationTests
     });
 
     [Fact]
+    [Trait("Tier", "release")]
     public void Pods_get_the_direct_MTU_when_encryption_ends_while_their_node_returns_to_direct_routing() => Play(6, (world, run) =>
     {
         foreach (var machine in world.Cluster.Machines)

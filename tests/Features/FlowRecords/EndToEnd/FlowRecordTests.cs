@@ -34,6 +34,7 @@ public sealed class FlowRecordTests(FlowRecordTests.Lab lab) : IClassFixture<Flo
     }
 
     [SkippableFact]
+    [Trait("Tier", "release")]
     public Task Records_agree_with_the_traffic_and_with_a_capture() => lab.TestAsync(async () =>
     {
         using var shop = await Shop.CreateAsync(lab, "mix");
@@ -109,6 +110,7 @@ public sealed class FlowRecordTests(FlowRecordTests.Lab lab) : IClassFixture<Flo
     [SkippableTheory]
     [InlineData("policy")]
     [InlineData("namespace")]
+    [Trait("Tier", "release")]
     public Task Audit_mode_lets_traffic_pass_and_records_what_would_be_dropped(string annotated) => lab.TestAsync(async () =>
     {
         const string Audit = "fabric.cni.dev/audit: 'true'";
@@ -127,6 +129,7 @@ public sealed class FlowRecordTests(FlowRecordTests.Lab lab) : IClassFixture<Flo
     });
 
     [SkippableFact]
+    [Trait("Tier", "release")]
     public Task Suggested_policies_pass_the_test_and_allow_only_the_recorded_traffic() => lab.TestAsync(async () =>
     {
         using var shop = await Shop.CreateAsync(lab, "suggested");
@@ -220,6 +223,7 @@ public sealed class FlowRecordTests(FlowRecordTests.Lab lab) : IClassFixture<Flo
 
 /// <summary>Flow records without Kubernetes and without policies, where the host translates Services.</summary>
 [Trait("Feature", "flow-records")]
+[Trait("Tier", "release")]
 public sealed class FlowRecordHostTests(NftablesServiceLab lab) : IClassFixture<NftablesServiceLab>
 {
     [SkippableTheory]

@@ -7,6 +7,7 @@ namespace Fabric.EndToEnd;
 
 /// <summary>The OpenTelemetry exporter in the native agent.</summary>
 [Trait("Feature", "flow-records")]
+[Trait("Tier", "release")]
 public sealed class OtlpExportTests(OtlpExportTests.Lab lab) : IClassFixture<OtlpExportTests.Lab>
 {
     private const int CollectorPort = 4318, Port = 8080;

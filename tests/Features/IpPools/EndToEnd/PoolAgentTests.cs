@@ -28,6 +28,7 @@ public sealed class PoolAgentTests(PoolLab lab) : IClassFixture<PoolLab>
 {
     [SkippableFact]
     [Trait("Shard", "native")]
+    [Trait("Tier", "release")]
     public Task The_history_follows_a_fixed_address_across_nodes() => lab.TestAsync(async () =>
     {
         await using var web = await PoolPod.StartAsync(lab, lab.First, "web-0");
@@ -109,6 +110,7 @@ public sealed class PoolAgentTests(PoolLab lab) : IClassFixture<PoolLab>
     [InlineData(KubeProxyMode.Nftables)]
     [InlineData(KubeProxyMode.IptablesNft)]
     [Trait("Tier", "all")]
+    [Trait("Datapath", "both")]
     public Task Kube_proxy_masquerades_only_a_pod_that_reaches_itself(KubeProxyMode mode) => lab.TestAsync(async () =>
     {
         Skip.If(LabKubeProxy.Missing(mode) is not null, LabKubeProxy.Missing(mode));

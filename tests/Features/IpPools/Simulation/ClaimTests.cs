@@ -34,6 +34,7 @@ public sealed class ClaimTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [Trait("Tier", "release")]
     public void A_silent_node_keeps_a_claim_until_it_is_tainted_or_removed(bool isTainted) => Play(world =>
     {
         var old = world.Start("db-0", 0, "db", OfStatefulSet);

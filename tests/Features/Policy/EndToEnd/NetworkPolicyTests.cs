@@ -24,6 +24,7 @@ public sealed class NetworkPolicyTests(PolicyMatrixLab lab) : IClassFixture<Poli
 
     [SkippableTheory]
     [MemberData(nameof(Scenarios))]
+    [Trait("Tier", "release")]
     public Task Exactly_what_policies_allow_gets_through(string scenario) => lab.TestAsync(async () =>
     {
         try
@@ -41,6 +42,7 @@ public sealed class NetworkPolicyTests(PolicyMatrixLab lab) : IClassFixture<Poli
     });
 
     [SkippableFact]
+    [Trait("Tier", "release")]
     public Task A_policy_ends_the_connections_that_it_forbids_and_no_others() => lab.TestAsync(async () =>
     {
         await MustBecomeAsync(Reach.Everything);
@@ -61,6 +63,7 @@ public sealed class NetworkPolicyTests(PolicyMatrixLab lab) : IClassFixture<Poli
     });
 
     [SkippableFact]
+    [Trait("Tier", "release")]
     public Task A_node_always_reaches_its_own_pods() => lab.TestAsync(async () =>
     {
         try

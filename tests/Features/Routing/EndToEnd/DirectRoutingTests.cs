@@ -31,6 +31,7 @@ public sealed class DirectRoutingTests(HybridRackLab lab) : IClassFixture<Hybrid
     [InlineData(false, 2)]
     [InlineData(true, 1)]
     [InlineData(true, 2)]
+    [Trait("Datapath", "both")]
     public Task Services_work_for_pods_nodes_and_external_clients(bool isV6, int endpoint) => lab.TestAsync(async () =>
     {
         var (number, name) = (10 + endpoint, $"pod{endpoint + 1}");

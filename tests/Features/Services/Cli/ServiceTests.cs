@@ -95,6 +95,7 @@ public sealed class ServiceTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Tier", "release")]
     public async Task Why_a_Service_is_not_reached_is_told_from_its_endpoints()
     {
         var (since, server) = await ServeAsync();
@@ -114,6 +115,7 @@ public sealed class ServiceTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Tier", "release")]
     public async Task Source_ranges_and_the_external_policy_decide_for_a_client_outside()
     {
         var (since, server) = await ServeAsync();
@@ -214,6 +216,7 @@ public sealed class ServiceTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Tier", "release")]
     public async Task A_bundle_of_a_time_in_which_no_Service_changed_has_the_Services()
     {
         await ServeAsync();

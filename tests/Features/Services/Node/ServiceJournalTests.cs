@@ -13,6 +13,7 @@ public sealed class ServiceJournalTests : IDisposable
     public void Dispose() => Directory.Delete(_directory, recursive: true);
 
     [Fact]
+    [Trait("Tier", "release")]
     public async Task It_keeps_to_a_tenth_of_the_journals_size_and_knows_every_moment_that_it_has()
     {
         var time = new PassingTime();

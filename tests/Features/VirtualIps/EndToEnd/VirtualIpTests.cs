@@ -93,6 +93,7 @@ public sealed class VirtualIpTests(FloatingAddressLab lab) : IClassFixture<Float
     internal static readonly TimeSpan Long = TimeSpan.FromSeconds(60);
 
     [SkippableFact]
+    [Trait("Tier", "release")]
     public Task Another_node_answers_when_the_machine_dies() => lab.TestAsync(async () =>
     {
         var dead = await ReadyAsync();

@@ -23,6 +23,7 @@ public sealed class PolicyVerdictTests
     [InlineData(4)]
     [InlineData(5)]
     [InlineData(6)]
+    [Trait("Tier", "release")]
     public void Every_packet_of_a_connection_is_judged_as_the_policies_say(int seed)
     {
         var (random, state, plan) = (new RandomPolicies(seed), RandomPolicies.Start, AgentTestOptions.NewFlowPlan());
