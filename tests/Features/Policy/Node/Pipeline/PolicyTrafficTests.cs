@@ -1,16 +1,13 @@
-using System.Collections.Immutable;
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using Fabric.Actors;
-using Fabric.Datapath.Reconcile;
-using Fabric.Entities;
 using Fabric.Lab;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 using Fabric.Policy;
 using Fabric.Policy.Agent;
-using Fabric.TestSetup;
+using static Fabric.Node.Tests.Pipeline.PolicyNode;
 
 namespace Fabric.Node.Tests.Pipeline;
 
@@ -20,9 +17,7 @@ public sealed class PolicyTrafficTests(PipelineLab lab) : IClassFixture<Pipeline
 {
     private const ushort Port = 7070;
 
-    private readonly FlowPlan _plan = AgentTestOptions.NewFlowPlan(("log-drops", "annotated"));
-    private readonly ProgrammedFlows _programmed = new();
-    private NodeState _state = NodeState.Initial;
+    private readonly PolicyNode _node = new(lab);
 
     [SkippableTheory]
     [InlineData(false)]
@@ -31,7 +26,7 @@ public sealed class PolicyTrafficTests(PipelineLab lab) : IClassFixture<Pipeline
     {
         NeedsLab();
         var (address, service) = (lab.Pod1A.Address(v6), v6 ? "fd00:10:96::1" : "10.96.0.1");
-        await ApplyAsync(Isolated(Rule(1, "1B", 8080)), Members("1B", lab.Pod1B), Members("2A", lab.Pod2A));
+        await _node.ApplyAsync(Isolated(Rule(1, "1B", 8080)), Members("1B", lab.Pod1B), Members("2A", lab.Pod2A));
 
         Assert.Equal($"1A {lab.Pod1B.Address(v6)}", await LabTraffic.AskAsync(lab.Pod1B.Namespace, address, 8080));
         Assert.Equal($"1A {lab.Pod1B.Address(v6)}", await LabTraffic.AskAsync(lab.Pod1B.Namespace, service, 80));
@@ -41,10 +36,10 @@ public sealed class PolicyTrafficTests(PipelineLab lab) : IClassFixture<Pipeline
         Assert.Null(await LabTraffic.AskAsync(lab.Pod2A.Namespace, address, 8080));
         Assert.True(Dropped(v6) > 0, "the pod's own flow counts what is dropped");
 
-        await ApplyAsync(Isolated(Rule(1, "2A", 8080)));
+        await _node.ApplyAsync(Isolated(Rule(1, "2A", 8080)));
         Assert.Equal($"1A {lab.Pod2A.Address(v6)}", await LabTraffic.AskAsync(lab.Pod2A.Namespace, address, 8080));
         Assert.Null(await LabTraffic.AskAsync(lab.Pod1B.Namespace, service, 80));
-        await ApplyAsync(new PoliciesChanged("all are gone", [], [1], [], ["1B", "2A"], [], ["default/1A"]));
+        await _node.ApplyAsync(new PoliciesChanged("all are gone", [], [1], [], ["1B", "2A"], [], ["default/1A"]));
         Assert.Equal($"1A {lab.Pod1B.Address(v6)}", await LabTraffic.AskAsync(lab.Pod1B.Namespace, service, 80));
     }
 
@@ -62,7 +57,7 @@ public sealed class PolicyTrafficTests(PipelineLab lab) : IClassFixture<Pipeline
         // A named port's number comes with the pod that has it: the peer for egress, and the selected pod for ingress.
         var rule = PolicyStates.Rule(1, direction, isForAllPeers ? null : ["1B"], isNamed ? [] : [port]);
         var pod = new PodPolicies("default", "1A", null, false, !isEgress, isEgress, [new AppliedRule(1, isNamed && !isEgress ? port : null)]);
-        await ApplyAsync(new PoliciesChanged("a policy", [rule], [], [], [], [pod], []), Members("1B", lab.Pod1B, isNamed && isEgress ? port : null));
+        await _node.ApplyAsync(new PoliciesChanged("a policy", [rule], [], [], [], [pod], []), Members("1B", lab.Pod1B, isNamed && isEgress ? port : null));
         using var allowed = LabTraffic.ServeDatagrams(server.Namespace, IPAddress.IPv6Any, Port, "allowed");
         using var denied = LabTraffic.ServeDatagrams(server.Namespace, IPAddress.IPv6Any, Port + 1, "denied");
         try
@@ -75,7 +70,7 @@ public sealed class PolicyTrafficTests(PipelineLab lab) : IClassFixture<Pipeline
         }
         finally
         {
-            await ApplyAsync(new PoliciesChanged("all are gone", [], [1], [], ["1B"], [], ["default/1A"]));
+            await _node.ApplyAsync(new PoliciesChanged("all are gone", [], [1], [], ["1B"], [], ["default/1A"]));
         }
 
         Task<string?> AskAsync(bool v6, int number) => LabTraffic.AskDatagramAsync(client.Namespace, server.Address(v6), number, bytes: 4000);
@@ -86,7 +81,7 @@ public sealed class PolicyTrafficTests(PipelineLab lab) : IClassFixture<Pipeline
     {
         NeedsLab();
         using var deadline = new CancellationTokenSource(TimeSpan.FromSeconds(60));
-        await ApplyAsync(Isolated(Rule(1, "1B", Port), Rule(2, "2A", Port)), Members("1B", lab.Pod1B), Members("2A", lab.Pod2A));
+        await _node.ApplyAsync(Isolated(Rule(1, "1B", Port), Rule(2, "2A", Port)), Members("1B", lab.Pod1B), Members("2A", lab.Pod2A));
         using var listener = LabTraffic.Open(lab.Pod1A.Namespace, AddressFamily.InterNetwork, SocketType.Stream);
         listener.Bind(new IPEndPoint(IPAddress.Any, Port));
         listener.Listen();
@@ -95,7 +90,7 @@ public sealed class PolicyTrafficTests(PipelineLab lab) : IClassFixture<Pipeline
         await ExchangeAsync(kept, deadline.Token);
         var before = Dropped(v6: false);
 
-        await ApplyAsync(Isolated(Rule(2, "2A", Port)) with { RemovedRules = [1] });
+        await _node.ApplyAsync(Isolated(Rule(2, "2A", Port)) with { RemovedRules = [1] });
         var sent = 0;
         // The datapath renews its cached verdicts a moment after the flows have changed, so a first packet may still pass.
         do
@@ -108,52 +103,13 @@ public sealed class PolicyTrafficTests(PipelineLab lab) : IClassFixture<Pipeline
         Assert.Equal(passed, revoked.Server.Available);
 
         // The connection itself was not touched: allowed again, it goes on.
-        await ApplyAsync(Isolated(Rule(2, "2A", Port), Rule(3, "1B", Port)));
+        await _node.ApplyAsync(Isolated(Rule(2, "2A", Port), Rule(3, "1B", Port)));
         var buffer = new byte[10];
         for (var received = 0; received < sent;)
             received += await revoked.Server.ReceiveAsync(buffer, deadline.Token);
         foreach (var socket in new[] { revoked.Client, revoked.Server, kept.Client, kept.Server })
             socket.Dispose();
-        await ApplyAsync(new PoliciesChanged("all are gone", [], [2, 3], [], ["1B", "2A"], [], ["default/1A"]));
-    }
-
-    [SkippableFact]
-    public async Task Each_rule_and_each_isolated_pod_counts_its_packets_and_their_bytes()
-    {
-        NeedsLab();
-        var denying = Rule(2, "1B", Port + 2) with { Policy = new PolicyRef("ClusterNetworkPolicy", null, "no"), Tier = PolicyTier.Admin, Action = PolicyAction.Deny };
-        var isolated = Isolated(Udp(Rule(1, "1B", Port)), Udp(denying));
-        await ApplyAsync(isolated with { Pods = [isolated.Pods[0] with { IsEgressIsolated = true }] }, Members("1B", lab.Pod1B));
-        using var receiver = LabTraffic.Open(lab.Pod1A.Namespace, AddressFamily.InterNetwork, SocketType.Dgram);
-        receiver.Bind(new IPEndPoint(IPAddress.Any, Port));
-        // The datapath must not judge by what it remembers of earlier policies.
-        lab.Node1.Ovs.Appctl("revalidator/purge");
-
-        Send(3, lab.Pod1B, lab.Pod1A.V4, Port);
-        Send(2, lab.Pod1B, lab.Pod1A.V4, Port + 2);
-        Send(4, lab.Pod1B, lab.Pod1A.V4, Port + 1);
-        Send(1, lab.Pod1B, lab.Pod1A.V6, Port + 1);
-        Send(5, lab.Pod1A, lab.Pod1B.V4, Port);
-
-        const int V4 = 14 + 20 + 8 + 100, V6 = V4 + 20;
-        PolicyCounts? counts = null;
-        await LabWait.UntilAsync(async () =>
-        {
-            counts = await CountAsync();
-            return counts.Rules.Values.Concat(counts.Pods.Values).Sum(c => c.Packets) >= 15;
-        }, "Open vSwitch has counted all packets");
-        Assert.Equal([(1, new PacketCount(3, 3 * V4)), (2, new PacketCount(2, 2 * V4))], counts!.Rules.OrderBy(r => r.Key).Select(r => ((int)r.Key, r.Value)));
-        Assert.Equal(new PacketCount(5, 4 * V4 + V6), counts.Pods[new PodDirection("default/1A", PolicyDirection.Ingress)]);
-        Assert.Equal(new PacketCount(5, 5 * V4), counts.Pods[new PodDirection("default/1A", PolicyDirection.Egress)]);
-        await ApplyAsync(new PoliciesChanged("all are gone", [], [1, 2], [], ["1B"], [], ["default/1A"]));
-
-        static PolicyRule Udp(PolicyRule rule) => rule with { Ports = [rule.Ports!.Value[0] with { Protocol = PortRange.Udp }] };
-
-        static void Send(int count, PipelinePod from, string to, int port)
-        {
-            for (var i = 0; i < count; i++)
-                LabTraffic.Send(from.Namespace, new byte[100], to, port);
-        }
+        await _node.ApplyAsync(new PoliciesChanged("all are gone", [], [2, 3], [], ["1B", "2A"], [], ["default/1A"]));
     }
 
     [SkippableFact]
@@ -161,13 +117,13 @@ public sealed class PolicyTrafficTests(PipelineLab lab) : IClassFixture<Pipeline
     {
         NeedsLab();
         const int Flood = 3000;
-        _plan.HasMeters = true;
+        _node.Plan.HasMeters = true;
         var isolated = Isolated(Rule(1, "1B", 8080));
-        await ApplyAsync(isolated with { Pods = [isolated.Pods[0] with { LogsDrops = true }] }, Members("1B", lab.Pod1B));
+        await _node.ApplyAsync(isolated with { Pods = [isolated.Pods[0] with { LogsDrops = true }] }, Members("1B", lab.Pod1B));
         var (lines, copies) = (new List<string>(), 0);
         await using var loop = new EventLoop("drops", e => lines.Add($"{e}"));
         var drops = await loop.RunAsync(() => Task.FromResult(
-            new DropLog(() => _state, TimeProvider.System, new ListLogger<DropLog>(lines))));
+            new DropLog(() => _node.State, TimeProvider.System, new ListLogger<DropLog>(lines))));
         await using var connection = await lab.Node1.ConnectAsync();
         await connection.SetMeterAsync(PolicyFlows.DropMeter);
         Assert.Equal([PolicyFlows.DropMeter], await connection.DumpMetersAsync());
@@ -183,7 +139,7 @@ public sealed class PolicyTrafficTests(PipelineLab lab) : IClassFixture<Pipeline
         {
             var target = new IPEndPoint(IPAddress.Parse(lab.Pod1A.V4), Port);
             // The datapath's own socket loses some of a burst before any flow sees them.
-            while ((await CountAsync()).Pods.GetValueOrDefault(pod).Packets < Flood)
+            while ((await _node.CountAsync()).Pods.GetValueOrDefault(pod).Packets < Flood)
             {
                 for (var i = 0; i < 500; i++)
                     socket.SendTo(new byte[100], target);
@@ -195,50 +151,12 @@ public sealed class PolicyTrafficTests(PipelineLab lab) : IClassFixture<Pipeline
         // The meter lets 56 of them through at once, and 28 a second.
         Assert.InRange(copies, 1, Flood / 3);
         Assert.Equal($"dropped udp/{Port} from {lab.Pod1B.V4} to pod default/1A, ingress: no rule of NetworkPolicy default/db allows it", Assert.Single(lines));
-        await ApplyAsync(new PoliciesChanged("all are gone", [], [1], [], ["1B"], [], ["default/1A"]));
+        await _node.ApplyAsync(new PoliciesChanged("all are gone", [], [1], [], ["1B"], [], ["default/1A"]));
         await connection.DeleteMeterAsync(Meter.Controller);
         Assert.Empty(await connection.DumpMetersAsync());
     }
 
-    private async Task<PolicyCounts> CountAsync()
-    {
-        var counters = PolicyCounters.Of(_state);
-        await using var connection = await lab.Node1.ConnectAsync();
-        var flows = new List<FlowStatistics>();
-        foreach (var table in counters.Tables(onlyDrops: false))
-            flows.AddRange(await connection.DumpStatisticsAsync(new FlowFilter { Table = table }));
-        return counters.Read(flows);
-    }
-
     private static void NeedsLab() => Skip.If(LabRequirements.Missing is not null, LabRequirements.Missing);
-
-    private static PolicyRule Rule(uint id, string from, ushort port) =>
-        PolicyStates.Rule(id, PolicyDirection.Ingress, [from], new PortRange(PortRange.Tcp, port));
-
-    private static PoliciesChanged Isolated(params ImmutableArray<PolicyRule> rules) => new("a policy", rules, [], [], [],
-        [new PodPolicies("default", "1A", null, false, true, false, [.. rules.Select(r => new AppliedRule(r.Id))])
-        {
-            IngressPolicies = [new PolicyRef("NetworkPolicy", "default", "db")],
-        }], []);
-
-    private static PoliciesChanged Members(string set, PipelinePod pod, PortRange? port = null) => new("a pod", [], [],
-        [new PeerSetChanged(set, [.. pod.Endpoint.Addresses.Select(a => new PolicyPeer(new Cidr(a, a.Width), port))], [])], [], [], []);
-
-    /// <summary>Brings node 1 to a state with these changes, as the agent does.</summary>
-    private async Task ApplyAsync(params PoliciesChanged[] changes)
-    {
-        if (_state.Bridge.Configured is null)
-        {
-            _state = PolicyStates.Of(PolicyStates.BridgeOf(lab.Node1.Parameters, Cidr.Parse("10.96.0.0/12"), Cidr.Parse("fd00:10:96::/112")))
-                .WithPod("1A", 11, lab.Pod1A.Endpoint.Addresses);
-        }
-        _state = changes.Aggregate(_state, (state, change) => state.With(change));
-        var change = _programmed.Diff(
-            _plan.Compute(_state).Where(owned => owned.Key.Kind == PolicyOwner.Kind).ToImmutableSortedDictionary(o => o.Key, o => o.Value));
-        var (removed, added) = _programmed.ToFlowMods(change);
-        await lab.Node1.ChangeAsync(removed, added);
-        _programmed.Confirm(change);
-    }
 
     /// <summary>How many packets the isolated pod's own flow has dropped.</summary>
     private long Dropped(bool v6)
