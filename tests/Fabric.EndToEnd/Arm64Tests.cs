@@ -20,6 +20,10 @@ public sealed class Arm64Tests : IDisposable
 
     public void Dispose() => _folder.Delete(recursive: true);
 
+    [SkippableTheory]
+    [MemberData(nameof(ImageContentTests.Packages), MemberType = typeof(ImageContentTests))]
+    public void The_SBOM_names_the_packages_of_Debian_13(string image, string[] packages) => ImageContentTests.MustList(s_out, image, packages);
+
     [SkippableFact]
     public void Package_and_image_have_programs_for_arm64_that_start()
     {
