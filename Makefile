@@ -122,8 +122,8 @@ test-all: ## Run all shards that are not green yet, which takes hours (SHARD=NAM
 	@scripts/test.sh --all $(if $(AGAIN),--again) $(SELECTION) $(SHARD)
 
 .PHONY: test-status
-test-status: ## Print the shards, their results for this tree, their times, and the commits on which they were last green
-	@scripts/test.sh --status
+test-status: ## Print the shards, their results for this tree, their times, and the commits on which they were last green; fails unless all are green (SHARD=NAME: some)
+	@scripts/test.sh --status $(SHARD)
 
 .PHONY: uml
 uml: ## Build User-Mode Linux once, in which the kernel datapath's tests, demo and benchmarks run if this kernel lacks it
@@ -193,7 +193,7 @@ down: ## Remove what a kept demo left
 	@dotnet $(DEMO) --down
 
 .PHONY: clean
-clean: ## Delete everything that was built
+clean: ## Delete everything that was built in this checkout (tools and results in ~/.cache/fabric stay)
 	@rm -rf out TestResults
 	@find src tests bench samples \( -name bin -o -name obj \) -type d -prune -exec rm -rf {} +
 

@@ -1,13 +1,16 @@
 #!/usr/bin/env bash
-# release.sh REGISTRY: builds the files of a release in out/release, with SHA256SUMS. It publishes nothing.
+# release.sh [--check] REGISTRY: builds the files of a release in out/release, with SHA256SUMS. It publishes nothing.
 #
 # The chart and the manifests name the images REGISTRY/fabric, fabric-ovs and fabric-frr, with the version as their tag.
 # It refuses a tree whose shards of make test-release are not all green, unless UNTESTED=1.
+# With --check it only checks the registry, the checkout and the tag.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 fail() { echo "release: $*" >&2; exit 1; }
 
+only_check=false
+if [ "${1:-}" = --check ]; then only_check=true; shift; fi
 registry=${1:-}
 registry=${registry%/}
 version=$(sed -n 's|.*<Version>\(.*\)</Version>.*|\1|p' Directory.Build.props)
@@ -18,6 +21,7 @@ release=out/release
 for tag in $(git tag --points-at HEAD --list 'v*'); do
   [ "$tag" = "v$version" ] || fail "the tag is $tag, but Directory.Build.props has the version $version"
 done
+if $only_check; then exit 0; fi
 if [ "${UNTESTED:-}" = 1 ]; then
   echo 'release: the results of the tests are not checked (UNTESTED=1)' >&2
 elif ! scripts/test.sh --status --release; then

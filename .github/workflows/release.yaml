@@ -18,6 +18,8 @@ jobs:
       options: --privileged --cgroupns=host --init --volume /tmp
     permissions:
       contents: read
+    env:
+      REGISTRY: ${{ vars.REGISTRY }}
     steps:
       - run: apt-get update && apt-get install --yes --no-install-recommends bzip2 ca-certificates curl git libicu72 make zstd
       - uses: actions/checkout@v4
@@ -25,6 +27,7 @@ jobs:
           fetch-depth: 0
           persist-credentials: false
       - uses: ./.github/actions/setup
+      - run: scripts/release.sh --check "$REGISTRY"
       - run: make test-release
       - if: failure()
         uses: actions/upload-artifact@v4
@@ -32,8 +35,6 @@ jobs:
           name: test-results
           path: TestResults
       - run: make release REGISTRY="$REGISTRY"
-        env:
-          REGISTRY: ${{ vars.REGISTRY }}
       - uses: actions/upload-artifact@v4
         with:
           name: release

@@ -42,5 +42,17 @@ public sealed class ReportTests
     }
 
     [Fact]
+    public void The_status_names_the_gates_shards_that_failed_or_are_missing()
+    {
+        var green = new PartResult(1, 0, 0, default, default);
+        ShardStatus[] shards = [Shard("green", green, true), Shard("failed", green with { Failed = 1 }, true), Shard("missing", null, true), Shard("night", null, false)];
+
+        Assert.Equal("The release gate still needs: failed, missing", Report.Gate(shards).Trim());
+        Assert.Empty(Report.Gate([shards[0], shards[3]]));
+
+        static ShardStatus Shard(string name, PartResult? result, bool isInGate) => new(name, "", default, result, isInGate, null);
+    }
+
+    [Fact]
     public void A_part_that_only_skips_is_not_green() => Assert.False(new PartResult(0, 0, 4, default, default).IsGreen);
 }

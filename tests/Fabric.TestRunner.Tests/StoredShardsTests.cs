@@ -98,6 +98,17 @@ public sealed class StoredShardsTests : IDisposable
         Assert.NotEqual(ShardInputs.Hash(CheckoutWith(), s_shard, ""), ShardInputs.Hash(CheckoutWith(), fewer, ""));
     }
 
+    [Fact]
+    public void An_editors_files_and_a_dangling_link_are_no_inputs()
+    {
+        foreach (var name in (string[])["Code.cs", ".Code.cs.swp", "Code.cs~", "#Code.cs#"])
+            File.WriteAllText(Path.Combine(_folder.FullName, name), "");
+        foreach (var name in (string[])[".#Code.cs", "Link.cs"])
+            File.CreateSymbolicLink(Path.Combine(_folder.FullName, name), "user@host.123");
+
+        Assert.Equal(["Code.cs"], Checkout.Read(_folder.FullName).Files);
+    }
+
     private static Checkout CheckoutWith(string? changed = null) => new(s_files.Keys.Append(changed).OfType<string>().Distinct().Select(file =>
         KeyValuePair.Create(file, Encoding.UTF8.GetBytes(s_files.GetValueOrDefault(file) + (file == changed ? "\n" : "")))));
 

@@ -15,8 +15,10 @@ internal sealed class Session(Checkout checkout, Request request, bool isJson)
 
     public async Task<int> ShowStatusAsync(CancellationToken cancellationToken)
     {
-        var status = (await OpenStoreAsync(cancellationToken)).Status;
-        Console.Write(isJson ? JsonSerializer.Serialize(new { shards = status }, s_json) + "\n" : Report.Shards(status));
+        if (SelectParts() is not { } parts)
+            return 2;
+        List<ShardStatus> status = [.. (await OpenStoreAsync(cancellationToken)).Status.Where(shard => parts.Any(part => part.Name == shard.Shard))];
+        Console.Write(isJson ? JsonSerializer.Serialize(new { shards = status }, s_json) + "\n" : Report.Shards(status) + Report.Gate(status));
         return status.All(shard => shard.Result is { IsGreen: true }) ? 0 : 1;
     }
 

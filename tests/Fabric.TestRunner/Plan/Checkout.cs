@@ -50,8 +50,12 @@ internal sealed partial class Checkout
 
     public IReadOnlyList<TestClass> ClassesOf(string project) => _classes.GetValueOrDefault(project, []);
 
-    private static IEnumerable<string> Walk(string folder) => Directory.EnumerateFiles(folder).Where(file => !s_ignored.Contains(Path.GetFileName(file)))
-        .Concat(Directory.EnumerateDirectories(folder).Where(inner => !s_ignored.Contains(Path.GetFileName(inner))).SelectMany(Walk));
+    private static IEnumerable<string> Walk(string folder) => Directory.EnumerateFiles(folder).Where(file => !IsIgnored(file) && !IsDanglingLink(file))
+        .Concat(Directory.EnumerateDirectories(folder).Where(inner => !IsIgnored(inner)).SelectMany(Walk));
+
+    private static bool IsIgnored(string path) => Path.GetFileName(path) is var name && (s_ignored.Contains(name) || EditorFile().IsMatch(name));
+
+    private static bool IsDanglingLink(string file) => File.ResolveLinkTarget(file, returnFinalTarget: true) is { Exists: false };
 
     /// <summary>The project's own files, and those of the folder that it compiles in each feature.</summary>
     private IEnumerable<(string File, string Folder)> SourcesOf(string project)
@@ -85,6 +89,10 @@ internal sealed partial class Checkout
 
     [GeneratedRegex(@"""\.\./Features/\*/(?<name>\w+)/\*\*/")]
     private static partial Regex FeatureFolder();
+
+    /// <summary>The swap, backup and autosave files of Vim and Emacs.</summary>
+    [GeneratedRegex(@"^(\..+\.sw[a-p]|.+~|#.+#|\.#.+)$")]
+    private static partial Regex EditorFile();
 
     [GeneratedRegex(@"^namespace (?<name>[\w.]+);", RegexOptions.Multiline)]
     private static partial Regex NamespaceDeclaration();

@@ -25,7 +25,7 @@ internal static class ReleaseGate
         Native,
         Selection("main-paths", 20, OnHost(EndToEnd, Shards.UserspaceClasses).Where("(Tier!=all|Tier=release|Datapath=both)&Shard!=native")),
         Selection("kernel-main-paths", 15, InGuest(EndToEnd).Where("Datapath=both").WithKubernetes()),
-        Selection("simulation", 15, OnHost(Simulation) with { Tier = Tier.Release }) with { IsBackground = true },
+        Selection("simulation", 20, OnHost(Simulation) with { Tier = Tier.Release }) with { IsBackground = true },
     ];
 
     /// <summary>Marks the gate's shards, and puts them first.</summary>

@@ -41,6 +41,11 @@ internal static class Report
     public static string Shards(IEnumerable<ShardStatus> shards) =>
         Table(["SHARD", "GATE", "RESULT", "PASSED", "FAILED", "SKIPPED", "TIME", "CPU", "BUDGET", "LAST GREEN ON", "AT (UTC)"], shards.Select(RowOf));
 
+    /// <summary>Names the gate's shards that are not green; empty if there are none.</summary>
+    public static string Gate(IEnumerable<ShardStatus> shards) =>
+        shards.Where(shard => shard is { IsInGate: true, Result: not { IsGreen: true } }).Select(shard => shard.Shard).ToList() is [_, ..] due
+            ? $"\nThe release gate still needs: {string.Join(", ", due)}\n" : "";
+
     /// <summary>A shard without a result for this tree has the times of its last green run.</summary>
     private static string[] RowOf(ShardStatus shard)
     {

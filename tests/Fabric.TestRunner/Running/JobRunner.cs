@@ -24,6 +24,8 @@ internal sealed partial class JobRunner(Checkout checkout, Machine machine, Buil
 
     public async Task<JobResult> RunAsync(string name, Job job, Lane lane, CancellationToken cancellationToken)
     {
+        if (!File.Exists(AssemblyOf(job)))
+            return new JobResult([new TestResult(name, Outcome.Failed, Detail: $"{job.ProjectName} is not built: run with --build-only first, or without --no-build")]);
         var files = Path.Combine(resultFolder, name);
         foreach (var ending in (string[])["trx", "left"])
             File.Delete($"{files}.{ending}");
@@ -53,6 +55,8 @@ internal sealed partial class JobRunner(Checkout checkout, Machine machine, Buil
         return new JobResult(tests, processorTime);
     }
 
+    private static string AssemblyOf(Job job) => Path.Combine(LabCheckout.Root, job.Project, "bin", "Release", "net10.0", $"{job.ProjectName}.dll");
+
     private static List<TestResult> ReadTests(string file)
     {
         try
@@ -77,7 +81,7 @@ internal sealed partial class JobRunner(Checkout checkout, Machine machine, Buil
 
     private async Task<IEnumerable<string>> CommandAsync(Job job, string name)
     {
-        var assembly = Path.Combine(LabCheckout.Root, job.Project, "bin", "Release", "net10.0", $"{job.ProjectName}.dll");
+        var assembly = AssemblyOf(job);
         if (job is not TestJob tests)
             return ["dotnet", assembly, .. ((ProgramJob)job).Arguments];
         var filter = string.Join('&', new[] { tests.Classes.FilterFor(checkout.ClassesOf(job.Project)), tests.Condition }.OfType<string>());
