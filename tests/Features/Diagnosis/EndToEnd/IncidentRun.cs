@@ -8,7 +8,7 @@ namespace Fabric.EndToEnd.Incidents;
 /// <summary>Asks <c>fabric why</c> before, during and after a failure, while the application keeps trying.</summary>
 internal sealed class IncidentRun(Scene scene, ITestOutputHelper output)
 {
-    private static readonly TimeSpan s_deadline = TimeSpan.FromMinutes(3);
+    private static readonly TimeSpan s_deadline = TimeSpan.FromMinutes(3), s_detailDeadline = TimeSpan.FromSeconds(30);
 
     private JsonNode? _answer;
     private (string Cause, string From)? _incident;
@@ -28,10 +28,7 @@ internal sealed class IncidentRun(Scene scene, ITestOutputHelper output)
                 && (cause is "mtu" or "switchDown" or "conntrackFull" || IsExternal || Lasting(answer).Any(incident => (long)incident["attempts"]! > 0)));
         var failing = _answer!;
         _incident = (cause, $"{failing["incidents"]![0]!["from"]}");
-        var text = (await AskAsync(scene.Question)).MustEndWith(1).Stdout;
-        output.WriteLine(text);
-        Assert.StartsWith("✗ ", text, StringComparison.Ordinal);
-        Assert.All(phrases, phrase => Assert.Contains(phrase, text, StringComparison.Ordinal));
+        output.WriteLine(await AwaitTextAsync(phrases));
 
         await TeamGetsAsync(cause);
         if (!IsExternal)
@@ -70,6 +67,29 @@ internal sealed class IncidentRun(Scene scene, ITestOutputHelper output)
         start.Environment[TeamScope.Variable] = new TeamScope(scene.Ns, DateTimeOffset.UnixEpoch, TimeSpan.FromDays(1)).ToVariable();
         var answer = (await FabricTool.RunAsync(start)).Json["diagnosis"]!;
         Assert.True(Lasting(answer).Any(incident => $"{incident["cause"]}" == cause), $"the team is not told of {cause}: {answer}");
+    }
+
+    /// <summary>Flow records may name the cause seconds before probes add their details. Every answer until then must be a failure.</summary>
+    private async Task<string> AwaitTextAsync(string[] phrases)
+    {
+        var text = "";
+        try
+        {
+            await LabWait.UntilAsync(async () =>
+            {
+                text = (await AskAsync(scene.Question)).MustEndWith(1).Stdout;
+                Assert.StartsWith("✗ ", text, StringComparison.Ordinal);
+                if (phrases.All(phrase => text.Contains(phrase, StringComparison.Ordinal)))
+                    return true;
+                await scene.TryAsync();
+                return false;
+            }, $"fabric why says '{string.Join("' and '", phrases)}'", s_detailDeadline);
+        }
+        catch (LabException e)
+        {
+            throw new EndToEndException($"{e.Message}\n{text}", e);
+        }
+        return text;
     }
 
     private Task<ToolRun> AskAsync(string[] arguments) => FabricTool.RunAsync(scene.Near, ["why", .. arguments, "-n", scene.Ns]);
