@@ -20,8 +20,9 @@ internal static class ChildProcess
     public static async Task<(int ExitCode, TimeSpan ProcessorTime)> LogAsync(
         IReadOnlyList<string> command, IReadOnlyDictionary<string, string> environment, string logFile, CancellationToken cancellationToken)
     {
-        // Standard output gets only the seconds in user mode and in the kernel.
-        const string Timed = """TIMEFORMAT='%U %S'; { time { "$@"; } >"$0" 2>&1; } 2>&1""";
+        // Standard output gets only the seconds in user mode and in the kernel. The shell outlives a signal to the whole process
+        // group, because cancellation finds the job's processes through it.
+        const string Timed = """trap : INT TERM HUP; TIMEFORMAT='%U %S'; { time { "$@"; } >"$0" 2>&1; } 2>&1""";
         var start = new ProcessStartInfo("bash", ["-c", Timed, logFile, .. command]) { RedirectStandardOutput = true };
         start.Environment.Clear();
         foreach (var (name, value) in environment)
