@@ -56,7 +56,7 @@ public static class ServiceGroups
     public static bool IsLearned(Flow flow)
     {
         ArgumentNullException.ThrowIfNull(flow);
-        return flow is { Table: (byte)ServiceLayout.AffinityTable, IdleTimeout: > 0 }
+        return flow is { Table: (byte)ServiceLayout.AffinityTable } and ({ IdleTimeout: > 0 } or { HardTimeout: > 0 })
             && Cookie.TryRead(flow.Cookie, out var cookie) && cookie.Kind == ServicesFeature.FlowKind;
     }
 
@@ -123,13 +123,13 @@ public static class ServiceGroups
         isPart ? GroupSelection.Hash(id, isV6 ? OxmField.Ipv6Src : OxmField.IpSrc, OxmField.UdpSrc) : GroupSelection.DatapathHash;
 
     /// <summary>
-    /// A group that chooses by the client's address. The flow that Open vSwitch learns from a client's first connection reaches the datapath only after
-    /// revalidation, so the connections that follow at once pass the group too, and must get the same endpoint.
+    /// A group that chooses by the client's address and <see cref="ServiceLayout.AffinitySeed"/>. Connections that begin together with a client's first one
+    /// pass the group too, and must get the same endpoint.
     /// </summary>
     private static GroupDescription ClientHashGroup(uint id, ImmutableArray<ActionList> choices, bool isV6) =>
         new(id, GroupType.Select, [.. choices.Select((actions, i) => new GroupBucket((uint)i, 1, null, null, actions))])
         {
-            Selection = GroupSelection.Hash(id, isV6 ? OxmField.Ipv6Src : OxmField.IpSrc),
+            Selection = GroupSelection.Hash(id, ServiceLayout.AffinitySeed.Field, isV6 ? OxmField.Ipv6Src : OxmField.IpSrc),
         };
 
     /// <summary>

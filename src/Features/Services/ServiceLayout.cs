@@ -59,8 +59,14 @@ public sealed class ServiceLayout : IFeatureTables
     /// <summary>reg0[13]: the fragments of a datagram that is not to a Service have been released again (<c>UserspaceFragmentFlows</c>).</summary>
     public static Subfield Reordered { get; } = OxmField.Registers[0][13, 13];
 
-    /// <summary>reg9: the number of the client's session affinity endpoint; 0: none.</summary>
+    /// <summary>reg9: the number of the client's session affinity endpoint. For a client without one, it holds the two fields below.</summary>
     public static Subfield AffinityEndpoint { get; } = OxmField.Registers[9].All;
+
+    /// <summary>reg9[0..15]: the value that a group hashes together with the address of a client that has no affinity.</summary>
+    public static Subfield AffinitySeed { get; } = OxmField.Registers[9][0, 15];
+
+    /// <summary>reg9[16]: <see cref="AffinitySeed"/> is in use already. Otherwise it is the next one, and this packet makes it the current one.</summary>
+    public static Subfield IsCurrentSeed { get; } = OxmField.Registers[9][16, 16];
 
     /// <summary>The highest bit of <see cref="AffinityEndpoint"/>, which is set in every endpoint number.</summary>
     public static Subfield HasAffinity { get; } = OxmField.Registers[9][31, 31];

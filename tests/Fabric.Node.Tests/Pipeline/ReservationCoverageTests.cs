@@ -18,6 +18,7 @@ public sealed class ReservationCoverageTests
     [
         "RegisterLayout.SourceAndNode", "RegisterLayout.SourceHighBits", "EgressLayout.CtReplyPath",
         "ServiceLayout.HasAffinity", "ServiceLayout.CtFromGatewayAndToService", "ServiceLayout.CtToServiceAndMasqueraded",
+        "ServiceLayout.AffinitySeed", "ServiceLayout.IsCurrentSeed",
     ];
 
     [Fact]

@@ -44,6 +44,16 @@ public sealed class AffinityTimeoutsTests
     }
 
     [Fact]
+    public void A_seed_does_not_outlive_a_shortened_timeout()
+    {
+        var current = Flow.Parse("cookie=0xf400000000000005, table=60, hard_timeout=60, priority=60,reg8=0x6 actions=set_field:0x10007/0x1ffff->reg9");
+        var next = Flow.Parse("cookie=0xf400000000000005, table=60, idle_timeout=65535, priority=50,reg8=0x6 actions=set_field:0x8/0xffff->reg9");
+        Assert.Empty(_kept.Reconcile([current, next], ServicesWith(10_800)));
+
+        Assert.Equal(current with { HardTimeout = 3 }, Assert.Single(_kept.Reconcile([current, next], ServicesWith(3))));
+    }
+
+    [Fact]
     public void A_client_of_a_Service_that_is_gone_keeps_nothing()
     {
         Assert.Empty(_kept.Reconcile([Learned(65_535)], ServicesWith(86_400)));

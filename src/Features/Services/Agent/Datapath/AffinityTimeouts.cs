@@ -13,18 +13,22 @@ internal sealed class AffinityTimeouts
 {
     private ImmutableArray<Flow> _cappedFlows = [];
 
-    /// <param name="learned">The current flows that Open vSwitch has learned for clients.</param>
+    /// <param name="flows">The current flows that Open vSwitch has learned, for clients and for seeds (<see cref="AffinityFlows"/>).</param>
     /// <returns>The flows to add.</returns>
-    public ImmutableArray<Flow> Reconcile(ImmutableArray<Flow> learned, ServiceState services)
+    public ImmutableArray<Flow> Reconcile(ImmutableArray<Flow> flows, ServiceState services)
     {
-        if (learned.IsEmpty && _cappedFlows.IsEmpty)
+        if (flows.IsEmpty && _cappedFlows.IsEmpty)
             return [];
+        var learned = flows.RemoveAll(f => f.Priority != ServicePriority.ServiceAffinity.Learned);
         var present = learned.Select(f => f.Key).ToHashSet();
         ImmutableArray<Flow> toAdd =
         [
             .. _cappedFlows.Where(f => !present.Contains(f.Key) && ExcessSeconds(f, services) > 0)
                 .Select(f => f with { IdleTimeout = (ushort)ExcessSeconds(f, services) }),
             .. learned.Where(f => IsOutdated(f, services)).Select(f => f with { IdleTimeout = TimeoutOf(f, services) }),
+            // A seed that outlives a shortened timeout would give clients their old endpoints again.
+            .. flows.Where(f => TimeoutOf(f, services) is > 0 and var timeout && f.HardTimeout > timeout)
+                .Select(f => f with { HardTimeout = TimeoutOf(f, services) }),
         ];
         _cappedFlows = [.. learned.Where(f => f.IdleTimeout == ushort.MaxValue && ExcessSeconds(f, services) > 0)];
         return toAdd;

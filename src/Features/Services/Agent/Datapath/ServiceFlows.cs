@@ -36,8 +36,7 @@ public static class ServiceFlows
             Match.Any.Reg(ServiceLayout.HasAffinity, 1), Goto(ServiceLayout.EndpointDnatTable));
         Add(ServiceLayout.LoadBalanceTable, FlowPriority.Default, Match.Any);
         // The endpoint that session affinity remembers no longer exists, so another one is chosen.
-        Add(ServiceLayout.EndpointDnatTable, FlowPriority.Default, Match.Any,
-            FlowAction.Load(ServiceLayout.AffinityEndpoint, 0), FlowAction.Resubmit((byte)ServiceLayout.LoadBalanceTable));
+        Add(ServiceLayout.EndpointDnatTable, FlowPriority.Default, Match.Any, AffinityFlows.ChooseAgain);
         foreach (var v6 in new[] { false, true })
             AddFamily(v6);
         Add(ServiceLayout.EndpointConntrackTable, FlowPriority.Default, Match.Any);
@@ -128,7 +127,7 @@ public static class ServiceFlows
 
     /// <summary>
     /// The flows of one frontend (a Service port in one IP family): one per address and one per select group, regardless of its endpoints.
-    /// With session affinity, also one per endpoint.
+    /// With session affinity, also one per endpoint, and a second one per group.
     /// </summary>
     /// <param name="hostAddresses">
     /// The host's addresses. A Service address that the host also has is left to the host. If the bridge serves all clients, this applies only to ClusterIPs:
@@ -163,15 +162,11 @@ public static class ServiceFlows
         foreach (var policy in FrontendGroups.PoliciesOf(frontend, scope))
         {
             var group = ServiceGroups.IdOf(frontend, policy);
-            flows.Add(Flow(cookie, ServiceLayout.LoadBalanceTable, ServicePriority.ServiceLoadBalance.Choose,
-                Match.Any.Reg(RegisterLayout.SelectGroup, group), FlowAction.Group(group)));
-            if (frontend.AffinitySeconds == 0)
-                continue;
-            var learn = Learn(frontend, cookie);
-            flows.AddRange(ServiceGroups.NumberEndpoints([.. frontend.EndpointsFor(policy)]).Select(e => Flow(
-                cookie, ServiceLayout.EndpointDnatTable, ServicePriority.EndpointDnat.Endpoint,
-                Family(frontend.IsV6).Reg(RegisterLayout.SelectGroup, group).Reg(ServiceLayout.AffinityEndpoint, e.Number),
-                learn, ServiceGroups.DnatTo(e.Endpoint))));
+            flows.AddRange(frontend.AffinitySeconds > 0 ? AffinityFlows.For(frontend, policy, cookie) :
+            [
+                Flow(cookie, ServiceLayout.LoadBalanceTable, ServicePriority.ServiceLoadBalance.Choose, Match.Any.Reg(RegisterLayout.SelectGroup, group),
+                    FlowAction.Group(group)),
+            ]);
         }
         return flows.ToImmutable();
     }
@@ -184,16 +179,6 @@ public static class ServiceFlows
     /// <summary>The actions that start processing a packet to a Service.</summary>
     internal static ActionList EntryActions(ServiceFrontend frontend, TrafficPolicy policy) =>
         [FlowAction.Load(RegisterLayout.SelectGroup, ServiceGroups.IdOf(frontend, policy)), Translate(ServiceLayout.ConntrackTable)];
-
-    /// <summary>Learns the flow that sends the client's next connections to the same endpoint. Each of them resets its idle timer.</summary>
-    private static LearnAction Learn(ServiceFrontend frontend, Cookie cookie) => new((byte)ServiceLayout.AffinityTable,
-        LearnedPart.Match(OxmField.EthType, frontend.IsV6 ? 0x86ddu : 0x0800u),
-        LearnedPart.Match(RegisterLayout.SelectGroup),
-        LearnedPart.Match(frontend.IsV6 ? OxmField.Ipv6Src : OxmField.IpSrc),
-        LearnedPart.Load(ServiceLayout.AffinityEndpoint, ServiceLayout.AffinityEndpoint))
-    {
-        Priority = ServicePriority.ServiceAffinity.Learned, Cookie = cookie.Value, IdleTimeout = (ushort)Math.Min(frontend.AffinitySeconds, ushort.MaxValue),
-    };
 
     /// <summary>Looks up the connection in the Service zone, and translates packets of a known connection.</summary>
     internal static FlowAction Translate(PipelineTable next) =>

@@ -55,6 +55,8 @@ internal static class ServicePriority
     public static class ServiceAffinity
     {
         public const ushort Learned = 100;
+        public const ushort CurrentSeed = 60;
+        public const ushort NextSeed = 50;
     }
 
     public static class ServiceLoadBalance
@@ -118,7 +120,7 @@ internal static class ServicePriority
         .Priorities(ServiceLayout.SourcePortTable, SourcePort.Change, SourcePort.Changed, SourcePort.Unchanged)
         .Priorities(ServiceLayout.ConntrackTable, ServiceConntrack.Invalid, ServiceConntrack.Preexisting, ServiceConntrack.Known,
             ServiceConntrack.MidStream)
-        .Priorities(ServiceLayout.AffinityTable, ServiceAffinity.Learned)
+        .Priorities(ServiceLayout.AffinityTable, ServiceAffinity.Learned, ServiceAffinity.CurrentSeed, ServiceAffinity.NextSeed)
         .Priorities(ServiceLayout.LoadBalanceTable, ServiceLoadBalance.Affinity, ServiceLoadBalance.Choose)
         .Priorities(ServiceLayout.EndpointDnatTable, EndpointDnat.Endpoint)
         .Priorities(ServiceLayout.EndpointConntrackTable, EndpointConntrack.HairpinReply, EndpointConntrack.HairpinFragment, EndpointConntrack.Hairpin,

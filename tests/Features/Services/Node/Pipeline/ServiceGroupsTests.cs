@@ -64,9 +64,9 @@ public sealed class ServiceGroupsTests
     [Theory]
     [InlineData(3)]
     [InlineData(1200)]
-    public void With_session_affinity_every_group_chooses_by_the_clients_address_with_a_basis_of_its_own(int endpoints) => Assert.All(
+    public void With_session_affinity_every_group_chooses_by_the_seed_and_the_clients_address_with_a_basis_of_its_own(int endpoints) => Assert.All(
         ServiceGroups.For(Frontend(endpoints) with { AffinitySeconds = 60 }),
-        group => Assert.Equal(GroupSelection.Hash(group.Id, OxmField.IpSrc), group.Selection));
+        group => Assert.Equal(GroupSelection.Hash(group.Id, OxmField.Registers[9], OxmField.IpSrc), group.Selection));
 
     [Fact]
     public void Every_group_of_a_UDP_Service_hashes_the_source_port()

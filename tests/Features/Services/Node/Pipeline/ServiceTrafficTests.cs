@@ -127,8 +127,9 @@ public sealed class ServiceTrafficTests(PipelineLab lab) : IClassFixture<Pipelin
         Refresh();
         var kept = (await LabTraffic.AskAsync(lab.Pod1A.Namespace, address, 80))![..2];
         Refresh();
-        var learned = Assert.Single(await connection.DumpFlowsAsync(new FlowFilter { Table = 60 }), flow => flow.Priority > 0);
-        Assert.True(ServiceGroups.IsLearned(learned));
+        var flows = await connection.DumpFlowsAsync(new FlowFilter { Table = 60 });
+        var learned = Assert.Single(flows, flow => flow.Priority == ServicePriority.ServiceAffinity.Learned);
+        Assert.All(flows.Where(flow => flow.Priority > 0), flow => Assert.True(ServiceGroups.IsLearned(flow)));
         Assert.Equal(10_800, learned.IdleTimeout);
 
         await ServeAsync(Frontend(v6, all) with { AffinitySeconds = 10_800 });
@@ -137,6 +138,42 @@ public sealed class ServiceTrafficTests(PipelineLab lab) : IClassFixture<Pipelin
         string[] others = [.. all.Where(a => a != (kept == "1A" ? all[0] : all[1]))];
         await ServeAsync(Frontend(v6, others) with { AffinitySeconds = 10_800 });
         Assert.DoesNotContain(await AskManyAsync(lab.Pod1A, address, 10), answer => answer.StartsWith(kept, StringComparison.Ordinal));
+    }
+
+    [SkippableTheory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_clients_choice_repeats_while_the_seed_lasts_and_is_independent_after_the_timeout(bool v6)
+    {
+        NeedsLab();
+        var address = v6 ? Service6 : Service4;
+        await ServeAsync(Frontend(v6, lab.Pod1A.Address(v6), lab.Pod1B.Address(v6), lab.Pod2A.Address(v6)) with { AffinitySeconds = 10_800 });
+        await using var connection = await lab.Node1.ConnectAsync();
+        await ExpireAsync(flow => flow.Priority > 0);
+
+        // As for connections that are translated before the first one's flow is learned.
+        Assert.Single(await ChooseAsync(8, flow => flow.Priority == ServicePriority.ServiceAffinity.Learned));
+        // By chance, one endpoint is chosen 20 times in one of 10^9 runs.
+        Assert.NotEqual(1, (await ChooseAsync(20, flow => flow.IdleTimeout is > 0 and <= 10_800 || flow.HardTimeout is > 0 and <= 10_800)).Count);
+
+        async Task<HashSet<string>> ChooseAsync(int times, Func<Flow, bool> isExpired)
+        {
+            var endpoints = new HashSet<string>();
+            for (var i = 0; i < times; i++)
+            {
+                endpoints.Add((await LabTraffic.AskAsync(lab.Pod1A.Namespace, address, 80))![..2]);
+                await ExpireAsync(isExpired);
+            }
+            return endpoints;
+        }
+
+        async Task ExpireAsync(Func<Flow, bool> isExpired)
+        {
+            Refresh();
+            var flows = await connection.DumpFlowsAsync(new FlowFilter { Table = 60 });
+            await connection.ApplyAsync([.. flows.Where(isExpired).Select(flow => FlowMod.DeleteStrict(flow.Key))]);
+            Refresh();
+        }
     }
 
     [SkippableFact]
