@@ -139,6 +139,35 @@ public sealed class ServiceTableTests
     }
 
     [Fact]
+    public void No_Service_takes_the_address_and_port_of_an_API_server()
+    {
+        Put("""
+            {"metadata": {"name": "web", "namespace": "shop", "creationTimestamp": "2026-01-01T00:00:00Z"},
+             "spec": {"clusterIPs": ["10.96.0.10"], "externalIPs": ["192.0.2.7"], "ports": [{"name": "a", "port": 6443}, {"name": "b", "port": 80}]}}
+            """);
+        Put("""
+            {"metadata": {"name": "kubernetes", "namespace": "default", "creationTimestamp": "2026-01-02T00:00:00Z"},
+             "spec": {"clusterIPs": ["10.96.0.1"], "ports": [{"port": 443}]}}
+            """);
+        ServeApiAt("192.0.2.7");
+        Assert.Equal([80], PortsAtExternalIp());
+        Assert.Contains("Service default/kubernetes already uses it", $"{Assert.Single(_services.Problems["shop/web"])}", StringComparison.Ordinal);
+
+        ServeApiAt("192.0.2.8");
+        Assert.Equal([80, 6443], PortsAtExternalIp());
+        Assert.Empty(_services.Problems);
+
+        void ServeApiAt(string address)
+        {
+            _services.SetSlice("default", "kubernetes",
+                new SliceDefinition("kubernetes", false, [new("", PortRange.Tcp, 6443)], [new(IpAddress.Parse(address), EndpointTraits.IsReady)]));
+            Settle();
+        }
+
+        IEnumerable<int> PortsAtExternalIp() => _state.Frontends.Where(f => f.Addresses.Length > 1).Select(f => (int)f.Port).Order();
+    }
+
+    [Fact]
     public void Of_too_many_endpoints_some_serve_and_the_number_is_named()
     {
         Put("""{"metadata": {"name": "web", "namespace": "shop"}, "spec": {"clusterIPs": ["10.96.0.10"], "ports": [{"name": "http", "port": 80}]}}""");

@@ -15,8 +15,8 @@ internal readonly record struct ServiceClaim(IpAddress Address, byte Protocol, u
 
 /// <summary>Assigns each address and port to one Service, even if several claim it.</summary>
 /// <remarks>
-/// The API server keeps ClusterIPs and node ports unique, but <c>externalIPs</c> may contain any address. A ClusterIP takes precedence over other addresses,
-/// then an older Service over a newer one, so all nodes decide the same way.
+/// The API server keeps ClusterIPs and node ports unique, but <c>externalIPs</c> may contain any address. The API server's own Service takes precedence,
+/// then a ClusterIP over other addresses, then an older Service over a newer one, so all nodes decide the same way.
 /// </remarks>
 internal sealed class ServiceClaims
 {
@@ -66,7 +66,7 @@ internal sealed class ServiceClaims
 
     private static int ComparePrecedence(ServiceEntry a, ServiceEntry b, ServiceClaim claim)
     {
-        var byKind = b.IsClusterAddress(claim.Address).CompareTo(a.IsClusterAddress(claim.Address));
+        var byKind = (b.IsApiServer, b.IsClusterAddress(claim.Address)).CompareTo((a.IsApiServer, a.IsClusterAddress(claim.Address)));
         var byAge = a.Definition!.Created.CompareTo(b.Definition!.Created);
         return byKind != 0 ? byKind : byAge != 0 ? byAge : string.CompareOrdinal(a.ToString(), b.ToString());
     }

@@ -27,8 +27,20 @@ internal sealed class ServiceEntry(string ns, string name)
     public bool IsClusterAddress(IpAddress address) =>
         Definition is { } spec && spec.Addresses.Any(a => a.Kind == ServiceAddressKind.Cluster && a.Address == address);
 
+    /// <summary>Whether this is the Service whose endpoints are the API servers.</summary>
+    public bool IsApiServer => (ns, name) is ("default", "kubernetes");
+
     /// <summary>The addresses and ports that the Service claims.</summary>
-    public IEnumerable<ServiceClaim> Claims => Definition is not { } spec ? [] :
+    public IEnumerable<ServiceClaim> Claims => IsApiServer && Definition is not null ? FrontendClaims.Union(EndpointClaims) : FrontendClaims;
+
+    /// <summary>If another Service took these, the nodes would lose the API server, and never learn of that Service's deletion.</summary>
+    private IEnumerable<ServiceClaim> EndpointClaims =>
+        from slice in Slices.Values
+        from port in slice.Ports
+        from endpoint in slice.Endpoints
+        select new ServiceClaim(endpoint.Address, port.Protocol, port.Port);
+
+    private IEnumerable<ServiceClaim> FrontendClaims => Definition is not { } spec ? [] :
         from port in spec.Ports
         from claim in spec.Addresses.Select(a => new ServiceClaim(a.Address, port.Protocol, port.Port))
             .Concat(port.NodePort == 0 ? [] : spec.Addresses.Where(a => a.Kind == ServiceAddressKind.Cluster)

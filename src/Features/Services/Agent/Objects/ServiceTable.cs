@@ -41,12 +41,7 @@ public sealed class ServiceTable
     public void SetService(string ns, string name, ServiceDefinition? definition)
     {
         var service = GetOrAddEntry(ns, name);
-        foreach (var claim in service.Claims)
-            _claims.Release(claim, service, MarkDirty);
-        service.Definition = definition;
-        foreach (var claim in service.Claims)
-            _claims.Claim(claim, service, MarkDirty);
-        MarkDirty(service);
+        Reclaim(service, () => service.Definition = definition);
     }
 
     /// <param name="definition">Null: it was deleted, or has no usable endpoint.</param>
@@ -55,15 +50,13 @@ public sealed class ServiceTable
         if (_serviceOf.Remove((ns, slice), out var before) && before != definition?.Service)
         {
             var old = GetOrAddEntry(ns, before);
-            old.Slices = old.Slices.Remove(slice);
-            MarkDirty(old);
+            SetSlices(old, old.Slices.Remove(slice));
         }
         if (definition is null)
             return;
         _serviceOf[(ns, slice)] = definition.Service;
         var service = GetOrAddEntry(ns, definition.Service);
-        service.Slices = service.Slices.SetItem(slice, definition);
-        MarkDirty(service);
+        SetSlices(service, service.Slices.SetItem(slice, definition));
     }
 
     /// <summary>Whether <see cref="Update"/> has something to do.</summary>
@@ -98,6 +91,27 @@ public sealed class ServiceTable
             FinishUpdate(service);
         }
         return state.With(changed.DrainToImmutable(), removed.DrainToImmutable());
+    }
+
+    private void SetSlices(ServiceEntry service, ImmutableSortedDictionary<string, SliceDefinition> slices)
+    {
+        // Only this Service's claims depend on its endpoints.
+        if (service.IsApiServer)
+            Reclaim(service, () => service.Slices = slices);
+        else
+            service.Slices = slices;
+        MarkDirty(service);
+    }
+
+    /// <summary>Applies a change that may alter the addresses and ports that a Service claims.</summary>
+    private void Reclaim(ServiceEntry service, Action change)
+    {
+        foreach (var claim in service.Claims)
+            _claims.Release(claim, service, MarkDirty);
+        change();
+        foreach (var claim in service.Claims)
+            _claims.Claim(claim, service, MarkDirty);
+        MarkDirty(service);
     }
 
     private void FinishUpdate(ServiceEntry service)
