@@ -26,7 +26,7 @@ public sealed class Bridge : IEntity<Bridge.State>
         {
         }
 
-        /// <summary>Replaces the configuration, except for the four settings that have their own commands below.</summary>
+        /// <summary>Replaces the configuration, except for the node addresses, routed CIDRs, direct MTU and reserved bytes.</summary>
         public sealed record Configure(BridgeEvent.BridgeConfigured Desired) : Command;
 
         /// <param name="Addresses">As <see cref="BridgeEvent.BridgeConfigured.NodeAddresses"/>.</param>
@@ -34,6 +34,8 @@ public sealed class Bridge : IEntity<Bridge.State>
 
         /// <param name="Cidrs">As <see cref="BridgeEvent.BridgeConfigured.RoutedCidrs"/>.</param>
         public sealed record SetRoutedCidrs(ImmutableArray<Cidr> Cidrs) : Command;
+
+        public sealed record SetServiceCidrs(ImmutableArray<Cidr> Cidrs) : Command;
 
         /// <param name="MtuBytes">As <see cref="BridgeEvent.BridgeConfigured.DirectMtuBytes"/>.</param>
         public sealed record SetDirectMtu(int? MtuBytes) : Command;
@@ -82,6 +84,9 @@ public sealed class Bridge : IEntity<Bridge.State>
             },
             state.Configured?.ReservedBytes ?? 0)),
         Command.SetRoutedCidrs set => Configure(state, state.Configured is { } bridge ? WithRoutedCidrs(bridge, set.Cidrs) : null),
+        Command.SetServiceCidrs set => Configure(state, state.Configured is { } bridge
+            ? bridge with { ServiceCidrs = set.Cidrs.IsEmpty ? null : set.Cidrs }
+            : null),
         Command.ReserveMtuBytes set => Configure(state, state.Configured is { } bridge ? WithReservedBytes(bridge, set.Bytes) : null),
         Command.SetDirectMtu set => Configure(state, state.Configured is { } bridge ? bridge with { DirectMtuBytes = set.MtuBytes } : null),
         Command.SetNodeAddresses set => Configure(state, state.Configured is { } configured

@@ -81,6 +81,9 @@ public sealed class Informer<T, TCached>(IKubernetesApi api, ResourceKind<T> kin
     /// <summary>Whether all objects have been read once.</summary>
     public bool HasSynced { get; private set; }
 
+    /// <summary>Whether the kind's CRD is known to be missing.</summary>
+    public bool IsKindMissing { get; private set; }
+
     /// <summary>The objects as last read.</summary>
     public ImmutableSortedDictionary<ObjectKey, TCached> Objects { get; private set; } = ImmutableSortedDictionary<ObjectKey, TCached>.Empty;
 
@@ -170,6 +173,7 @@ public sealed class Informer<T, TCached>(IKubernetesApi api, ResourceKind<T> kin
         }
         if (version is null)
             return false;
+        IsKindMissing = false;
         ReplaceObjects(all.ToImmutable());
         ConfirmVersion(version);
         if (!NeedsWorkingWatch)
@@ -310,6 +314,7 @@ public sealed class Informer<T, TCached>(IKubernetesApi api, ResourceKind<T> kin
 
     private void HandleMissingKind(KubernetesException notFound)
     {
+        IsKindMissing = true;
         if (IsOptional && Objects.IsEmpty)
         {
             ReplaceObjects(Objects);

@@ -9,7 +9,7 @@ public sealed partial class NamespaceTests
     private static readonly SortedDictionary<string, string[]> Layers = new(StringComparer.Ordinal)
     {
         ["Fabric.Datapath"] = ["Pipeline", "Drivers", "Reconcile"],
-        ["Fabric.Agent"] = ["Base", "Options", "Mtu", "Cluster", "Remoting", "Endpoints", "CniSpec", "CniServer", "Kubernetes", "Features"],
+        ["Fabric.Agent"] = ["Base", "Options", "Mtu", "Cluster", "Remoting", "Endpoints", "CniSpec", "CniServer", "Dependencies", "Kubernetes", "Features"],
         ["Fabric.Node"] = ["Install", "Checks", "Agent"],
     };
 

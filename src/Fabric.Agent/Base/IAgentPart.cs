@@ -21,6 +21,9 @@ public interface IAgentPart
 
     /// <summary>Runs until cancelled. A part that ends earlier stops the agent.</summary>
     Task RunAsync(CancellationToken cancellationToken);
+
+    /// <summary>Finishes what other nodes would otherwise wait for. Called when a shutdown is requested, while all parts still run.</summary>
+    Task PrepareStopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 }
 
 /// <summary>Registers the parts that the agent runs.</summary>

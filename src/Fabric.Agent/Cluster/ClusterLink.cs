@@ -50,6 +50,19 @@ public sealed class ClusterLink(
     /// <summary>The agents that are reachable in the Akka cluster; null without remoting.</summary>
     public ReachableAgents? ReachableAgents { get; init; }
 
+    public INodeDependencies? Dependencies { get; init; }
+
+    /// <summary>Setting them publishes them to the leader, now or when the node joins. Each feature prefixes the names of its own.</summary>
+    public ImmutableSortedDictionary<string, int> Counters
+    {
+        get;
+        set
+        {
+            field = value;
+            _participant?.Counters = value;
+        }
+    } = ImmutableSortedDictionary.Create<string, int>(StringComparer.Ordinal);
+
     /// <summary>This node's replicas of the cluster's streams; null before the store is open.</summary>
     public ClusterReplicas? Replicas { get; private set; }
 
@@ -57,7 +70,12 @@ public sealed class ClusterLink(
     public ClusterOperations Operations => new(
         node, () => _store is { } store && _participant?.Entities is { } entities ? (store, entities) : null, () => StoreFault)
     {
-        RoutedCidrs = () => local.Projection.State.Bridge.Configured?.RoutedCidrs ?? [],
+        UsedRanges = () =>
+        [
+            .. (local.Projection.State.Bridge.Configured?.RoutedCidrs ?? []).Select(cidr => UsedRange.Of(cidr, "a pool of pod addresses")),
+            .. UsedRanges.ServiceRanges(Dependencies), .. UsedRanges.EssentialAddresses(Dependencies),
+            .. (_members?.State?.Members.Values ?? []).SelectMany(member => UsedRanges.NodeRanges(member.Node, member.UnderlayAddresses)),
+        ],
     };
 
     /// <summary>
@@ -125,6 +143,8 @@ public sealed class ClusterLink(
         {
             ReachableAgents = ReachableAgents,
             Controllers = features.Controllers,
+            Dependencies = Dependencies,
+            Counters = Counters,
             JoinDelayed = reason => local.MembershipStatus.JoinDelay = reason,
             LeaseAcquired = OnLeaseAcquired,
         };
@@ -132,7 +152,7 @@ public sealed class ClusterLink(
             _participant.PublishInterfaces(interfaces);
         var upgrader = new JournalFormatUpgrader(local.Projection.Journal, time, loggers.CreateLogger<JournalFormatUpgrader>());
         _mesh = new MeshFollower(node, local.Host, local.Projection);
-        _podCidrs = new PodCidrFollower(node, local.PodCidrs, onPodCidrsConfirmed, loggers.CreateLogger<PodCidrFollower>());
+        _podCidrs = new PodCidrFollower(node, local.PodCidrs, local.MembershipStatus, onPodCidrsConfirmed, loggers.CreateLogger<PodCidrFollower>());
         _members = new MembershipFollower(node, local.MembershipStatus, _participant, upgrader, loggers.CreateLogger<MembershipFollower>());
         _networks = new NetworksFollower(node);
         _networkMeshes = new NetworkMeshes(node, local.Host, local.Projection, _networks, context);

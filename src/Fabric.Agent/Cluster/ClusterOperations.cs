@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using Fabric.Actors;
 using Fabric.Agent.Options;
 using Fabric.Cluster;
@@ -16,8 +15,8 @@ public sealed partial class ClusterOperations(
     NodeParameters node, Func<(IClusterStore Store, ClusterEntities Entities)?> getCluster, Func<string?> storeFault)
     : IClusterOperations
 {
-    /// <summary>The subnets of the IP pools, which a new cluster CIDR must not overlap.</summary>
-    public Func<ImmutableArray<Cidr>> RoutedCidrs { get; init; } = () => [];
+    /// <summary>The ranges that a new cluster CIDR must not overlap.</summary>
+    public Func<IEnumerable<UsedRange>> UsedRanges { get; init; } = () => [];
 
     private string ByOperator => $"by the operator, on node {node.Options.NodeName}";
 
@@ -81,8 +80,8 @@ public sealed partial class ClusterOperations(
     {
         if (getCluster() is not { } cluster)
             return NotJoined();
-        if (RoutedCidrs().Where(range.Cidr.Overlaps).ToList() is [var used, ..])
-            return new OperationOutcome.Refused(RejectionCode.ClusterCidrInvalid, $"{range.Cidr} overlaps {used}, a pool of pod addresses: choose another range");
+        if (UsedRanges().FirstOrDefault(other => other.Range.Overlaps(range.Cidr)) is { } used)
+            return new OperationOutcome.Refused(RejectionCode.ClusterCidrInvalid, $"{range.Cidr} overlaps {used}: choose another range");
         var result = await RefreshMembersAsync(cluster.Entities, cancellationToken)
             ?? await cluster.Entities.PodCidr.AskAsync(new PodCidr.Command.Add(range), cancellationToken);
         return result is AskResult.Replied ? new OperationOutcome.Done($"{range} is a cluster CIDR") : ToFailure(result);

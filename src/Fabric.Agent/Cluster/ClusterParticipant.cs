@@ -41,6 +41,19 @@ public sealed class ClusterParticipant(IClusterStore store, NodeParameters node,
 
     public IEnumerable<SingletonControllerFactory> Controllers { get; init; } = [];
 
+    public INodeDependencies? Dependencies { get; init; }
+
+    /// <inheritdoc cref="NodeLeaseRecord.Counters"/>
+    public ImmutableSortedDictionary<string, int> Counters
+    {
+        get;
+        set
+        {
+            field = value;
+            _lease?.PublishCounters(value);
+        }
+    } = ImmutableSortedDictionary<string, int>.Empty;
+
     /// <summary>The current incarnation. It exceeds that of the agent's start after a rejoin, or after the node has replaced another of its name.</summary>
     public long Incarnation => _incarnation;
 
@@ -128,6 +141,7 @@ public sealed class ClusterParticipant(IClusterStore store, NodeParameters node,
         (_lease, _record) = (lease, null);
         if (_interfaces is { } interfaces)
             lease.PublishInterfaces(interfaces);
+        lease.PublishCounters(Counters);
         try
         {
             _record = await lease.AcquireAsync(membership);
@@ -207,7 +221,7 @@ public sealed class ClusterParticipant(IClusterStore store, NodeParameters node,
             [.. options.ClusterCidrs.Select(c => new ClusterCidr(c, c.IsV6 ? options.NodePrefixLengthV6 : options.NodePrefixLength))],
             [new VtepMesh.Command.Open(node.Network, options.Vni, options.Overlay, options.OverlayPort)])
         {
-            Streams = node.Streams, FinalizeAfter = options.FinalizeAfter, ServiceCidrs = options.ServiceCidrs,
+            Streams = node.Streams, FinalizeAfter = options.FinalizeAfter, Dependencies = Dependencies,
         };
     }
 }

@@ -22,6 +22,9 @@ public sealed class MembershipStatus(NodeParameters node, IEntityHost host, Node
     /// <summary>The pod CIDRs that this node is to use; null until they are known. They are journalled shortly after being set.</summary>
     public ImmutableArray<Cidr>? AssignedCidrs { get; set; }
 
+    /// <summary>Where the cluster's pod CIDRs come from. The stored setting takes precedence over this node's option.</summary>
+    public string PodCidrSource { get; set; } = node.Options.PodCidrSource;
+
     /// <summary>Why this node can't join the cluster yet; null if it waits for no other node's lease.</summary>
     public string? JoinDelay { get; set; }
 

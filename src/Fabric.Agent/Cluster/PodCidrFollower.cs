@@ -8,7 +8,8 @@ namespace Fabric.Agent.Cluster;
 
 /// <summary>Passes this node's pod CIDRs (blocks) and the cluster's CIDRs to the reconciler.</summary>
 /// <param name="onConfirmed">Called once the cluster's pod CIDR stream has been read to its end and the node has applied its pod CIDRs.</param>
-public sealed class PodCidrFollower(NodeParameters node, PodCidrReconciler reconciler, Action onConfirmed, ILogger<PodCidrFollower> log)
+public sealed class PodCidrFollower(
+    NodeParameters node, PodCidrReconciler reconciler, MembershipStatus membership, Action onConfirmed, ILogger<PodCidrFollower> log)
     : StreamFollower<PodCidr.State>(new PodCidr(), PodCidr.Id(node.Options.ClusterName), inUse: state => StateInUse.PodCidrs(node, state))
 {
     private (ImmutableArray<Cidr> Node, ImmutableArray<Cidr> Cluster)? _applied;
@@ -29,6 +30,7 @@ public sealed class PodCidrFollower(NodeParameters node, PodCidrReconciler recon
 
     protected override async Task OnStateAsync(PodCidr.State state)
     {
+        membership.PodCidrSource = state.Source ?? membership.PodCidrSource;
         var nodeCidrs = state.CidrsOf(node.NodeUid);
         ImmutableArray<Cidr> cluster = [.. state.ClusterCidrs.Select(c => c.Cidr)];
         var isFirst = _applied is null or { Node.IsEmpty: true };

@@ -27,6 +27,9 @@ public sealed class PodCidrReconciler(
         set => _clusterCidrs = value;
     }
 
+    /// <summary>The Service CIDRs with which the bridge is configured.</summary>
+    public ImmutableArray<Cidr> ServiceCidrs { get; set; } = node.Options.ServiceCidrs;
+
     /// <summary>
     /// Opens an address pool for each pod CIDR, and configures the bridge with the CIDRs. Idempotent. Steps that the journal refuses are retried once
     /// it is writable.
@@ -44,8 +47,8 @@ public sealed class PodCidrReconciler(
         var context = new AskContext(correlation, AskTimeout, cause);
         foreach (var cidr in cidrs)
             Report(await host.AskAsync(AddressPool.Id(node.Network, cidr.IsV6), new AddressPool.Command.Open(cidr), context));
-        Report(await host.AskAsync(
-            Bridge.Id(node.Options.Bridge.Value), new Bridge.Command.Configure(node.BridgeFor(cidrs, ClusterCidrs)), context));
+        var bridge = node.BridgeFor(cidrs, ClusterCidrs) with { ServiceCidrs = ServiceCidrs.IsEmpty ? null : ServiceCidrs };
+        Report(await host.AskAsync(Bridge.Id(bridge.Bridge), new Bridge.Command.Configure(bridge), context));
 
         void Report(AskResult result)
         {

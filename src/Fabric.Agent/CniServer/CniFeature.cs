@@ -19,8 +19,9 @@ internal static class CniFeature
     private static CniSettings SettingsOf(NodeParameters node, NodeState state)
     {
         var (tunneled, direct) = node.Mtu.ForNewPod(node.MtuBytes, state.Bridge.Configured);
+        var serviceCidrs = state.Bridge.Configured?.ServiceCidrs ?? node.Options.ServiceCidrs;
         return new CniSettings(node.Options.Bridge.Value, node.Network, tunneled, node.BootId, node.PoolsFor(state.PodCidrs), state.PodCidrs,
-            [.. state.Bridge.Configured?.ClusterCidrs ?? [], .. node.Options.ServiceCidrs, .. node.Vteps.Select(a => new Cidr(a, a.Width))])
+            [.. state.Bridge.Configured?.ClusterCidrs ?? [], .. serviceCidrs, .. node.Vteps.Select(a => new Cidr(a, a.Width))])
         {
             DirectMtuBytes = direct,
         };

@@ -49,6 +49,9 @@ public sealed record AgentStatus(
     /// <summary>Each function adds a feature's details, which are not in the journal, to a peer in <c>fabric mesh</c>.</summary>
     public ImmutableArray<Func<PeerEntry, PeerEntry>> PeerDetails { get; init; } = [];
 
+    /// <summary>The node's address pools to whose pods a feature can give other addresses when they are full.</summary>
+    public ImmutableArray<PersistenceId> ExtensiblePools { get; init; } = [];
+
     /// <summary>The problems that features report in <c>fabric status</c>.</summary>
     public ImmutableArray<string> Conditions { get; private init; } = [];
 

@@ -20,7 +20,8 @@ public sealed class StateMetrics : IMetricSource
         metrics.Set("fabric_pool_addresses", "Addresses of each pool by state: used, free, or resting (quarantined).", ["pool", "state"],
             PortResults.Ips(status.CurrentState, ImmutableDictionary<AttachmentId, PortTimes>.Empty).Pools.SelectMany(p =>
                 new (string[], double)[] { ([p.Pool.Key, "used"], p.Used), ([p.Pool.Key, "free"], p.Free), ([p.Pool.Key, "resting"], p.Quarantined) }));
-        metrics.Set("fabric_pool_can_grow", "1 if the pool of a virtual network can get another block, 0 if not.", "pool", GrowthOfPools(status));
+        metrics.Set("fabric_pool_can_grow", "1 if the pool of a virtual network can get another block, 0 if not. Also 1 for a pod CIDR that can overflow.",
+            "pool", GrowthOfPools(status).Concat(status.ExtensiblePools.Select(pool => (pool.Key, 1.0))));
         metrics.Set("fabric_flows_programmed", "Flows that Open vSwitch has confirmed.", status.ProgrammedFlows.Length);
         metrics.Set("fabric_reconcile_lag_events", "Journal events that are not applied to ports and flows yet.",
             Math.Max(0, state.Ordering - status.ReconciledOrdering));

@@ -42,6 +42,10 @@ public sealed class KnownPods : IKnownPods
 
     public PodSummary? Find(string ns, string name) => _pods.Objects.GetValueOrDefault(new ObjectKey(ns, name));
 
+    /// <summary>Exactly this pod, unless it has ended or is being deleted.</summary>
+    public PodSummary? FindActive(PodRef pod) =>
+        Find(pod.Namespace, pod.Name) is { IsTerminating: false, HasEnded: false } found && found.IsFor(pod) ? found : null;
+
     public Task RunAsync(CancellationToken cancellationToken) => _pods.RunAsync(cancellationToken);
 
     private PodSummary Summarize(PodObject pod)
@@ -83,6 +87,8 @@ public sealed record PodSummary(string Namespace, string Name, string Uid, strin
 
     public bool IsTerminating { get; init; }
 
+    public DateTimeOffset? CreatedAt { get; init; }
+
     /// <summary>The workload that manages it; null for a bare pod.</summary>
     public OwnerReference? Controller { get; init; }
 
@@ -102,6 +108,7 @@ public sealed record PodSummary(string Namespace, string Name, string Uid, strin
             HasPodNetwork = pod.Spec?.HostNetwork != true && pod.Status is { Phase: "Running", PodIP.Length: > 0 } && metadata.DeletionTimestamp is null,
             HasEnded = PodInfoReader.IsTerminated(pod),
             IsTerminating = metadata.DeletionTimestamp is not null,
+            CreatedAt = metadata.CreationTimestamp,
             Controller = metadata.OwnerReferences?.FirstOrDefault(owner => owner.Controller == true),
             FabricAnnotations = [.. annotations?.Where(entry => entry.Key.StartsWith("fabric.cni.dev/", StringComparison.Ordinal)) ?? []],
             PolicyInfo = PodInfoReader.Read(pod),

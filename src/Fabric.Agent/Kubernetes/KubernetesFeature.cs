@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Fabric.Agent.Base;
 using Fabric.Agent.Cluster;
+using Fabric.Agent.Dependencies;
 using Fabric.Agent.Endpoints;
 using Fabric.Agent.Options;
 using Fabric.Cluster;
@@ -33,7 +34,7 @@ internal static class KubernetesFeature
             var pods = s.GetRequiredService<KnownPods>();
             return new UnmanagedPods(() => pods.All, s.GetLogger<UnmanagedPods>());
         }).AddStatus<UnmanagedPods>()
-        .AddPart<KubernetesReports>().AddPart<KnownNamespaces>()
+        .AddPart<KubernetesReports>().AddPart<KnownNamespaces>().AddPart<ServiceCidrWatch>().AddStatus<ServiceCidrWatch>()
         .AddSingleton(FlowOwnerKind.Of(PodObject.Resource)).AddSingleton(FlowOwnerKind.Of(NetworkObject.Resource))
         .AddPart(s =>
         {

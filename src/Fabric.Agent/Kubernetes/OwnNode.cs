@@ -1,3 +1,5 @@
+using System.Collections.Immutable;
+using System.Globalization;
 using Fabric.Actors;
 using Fabric.Kubernetes;
 using Fabric.Messages;
@@ -15,6 +17,8 @@ public sealed class OwnNode(IKubernetesApi api, NodeName node, TimeProvider time
     private readonly Informer<NodeObject, NodeObject> _informer = new(
         api, NodeObject.Resource, new ObjectQuery(FieldSelector: $"metadata.name={node.Value}"), n => n, time, log, jitter);
 
+    private bool _hasExisted;
+
     /// <summary>Raised when <see cref="Current"/> or <see cref="Fault"/> has changed.</summary>
     public ChangeSignal Changed => _informer.Changed;
 
@@ -23,6 +27,19 @@ public sealed class OwnNode(IKubernetesApi api, NodeName node, TimeProvider time
 
     /// <summary>The object as last reported; null if it does not exist or has not been reported yet.</summary>
     public NodeObject? Current => _informer.Objects.Values.FirstOrDefault();
+
+    /// <summary>Compares the pod CIDRs in use with the object's. The journal and the cluster store may still have those of an earlier registration.</summary>
+    /// <returns>Why new pods must not get addresses of them; null if they match, or if the API server does not answer.</returns>
+    public string? CheckPodCidrs(ImmutableArray<Cidr> inUse)
+    {
+        _hasExisted |= Current is not null;
+        if (Current is null)
+            return Fault is not null || _hasExisted ? null : $"the Node object {node} {(_informer.HasSynced ? "does not exist" : "has not been read")} yet";
+        var assigned = Current.Spec?.PodCIDRs ?? [];
+        return inUse.All(cidr => assigned.Any(text => Cidr.TryParse(text, CultureInfo.InvariantCulture, out var parsed) && parsed == cidr)) ? null
+            : $"the Node object has {(assigned.IsEmpty ? "no pod CIDR" : $"the pod CIDR {string.Join(", ", assigned)}")}, "
+                + $"but this node still has {string.Join(", ", inUse)} of an earlier registration";
+    }
 
     /// <summary>Waits until there is a Node object.</summary>
     public async Task<NodeObject> WaitAsync(CancellationToken cancellationToken)

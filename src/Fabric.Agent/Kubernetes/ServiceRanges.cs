@@ -8,15 +8,16 @@ namespace Fabric.Agent.Kubernetes;
 /// <summary>Reads the ranges that <c>--service-cidr</c> must cover.</summary>
 public static class ServiceRanges
 {
-    /// <summary>The Service CIDRs or, if the API does not provide them, the ClusterIP of the <c>kubernetes</c> Service.</summary>
+    /// <summary>The default ServiceCIDR or, if the API does not provide it, the ClusterIP of the <c>kubernetes</c> Service.</summary>
+    /// <remarks>Agents follow the other ServiceCIDR objects by themselves.</remarks>
     /// <exception cref="KubernetesException">The API server does not answer.</exception>
     public static async Task<ImmutableArray<Cidr>> ReadAsync(IKubernetesReader api, CancellationToken cancellationToken)
     {
         try
         {
             var ranges = await api.ListAsync(ServiceCidrObject.Resource, ObjectQuery.All, 0, null, null, cancellationToken);
-            if (!ranges.Items.IsEmpty)
-                return Cidrs(ranges.Items.SelectMany(r => r.Spec?.Cidrs ?? []));
+            if (ranges.Items.FirstOrDefault(range => range.IsDefault) is { } configured)
+                return configured.Ranges();
         }
         catch (KubernetesException e) when (e.Fault is ApiFault.NotFound or ApiFault.Forbidden)
         {

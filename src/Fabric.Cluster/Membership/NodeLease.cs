@@ -20,6 +20,7 @@ public sealed class NodeLease(
 
     private readonly ChangeSignal _renewalRequested = new();
     private ImmutableArray<NodeInterface>? _interfaces;
+    private ImmutableSortedDictionary<string, int>? _counters;
     private HeldLease? _lease;
     private bool _isRenewalDue;
 
@@ -62,6 +63,15 @@ public sealed class NodeLease(
         if (_interfaces == interfaces)
             return;
         _interfaces = interfaces;
+        RenewNow();
+    }
+
+    /// <summary>Puts <see cref="NodeLeaseRecord.Counters"/> into the lease, which is then renewed at once.</summary>
+    public void PublishCounters(ImmutableSortedDictionary<string, int> counters)
+    {
+        if (counters.SequenceEqual(_counters ?? counters.Clear()))
+            return;
+        _counters = counters.IsEmpty ? null : counters;
         RenewNow();
     }
 
@@ -145,7 +155,7 @@ public sealed class NodeLease(
             while (true)
             {
                 held.Duration = Reachability is { AllowsLongLease: true } && !IsListedUnreachable ? Max(duration, ReachableAgents.LeaseDuration) : duration;
-                (Record, _isRenewalDue) = (Record! with { Interfaces = _interfaces }, false);
+                (Record, _isRenewalDue) = (Record! with { Interfaces = _interfaces, Counters = _counters }, false);
                 if (await WriteAsync(held, cancellationToken) is { } end)
                     return end;
                 // Retry sooner after a failed write, because at most two thirds of the duration are left.

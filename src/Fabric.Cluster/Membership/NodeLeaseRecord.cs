@@ -31,6 +31,10 @@ public sealed record NodeLeaseRecord(
     /// <summary>The node's network interfaces; null: its agent is of a release that does not publish them.</summary>
     public ImmutableArray<NodeInterface>? Interfaces { get; init; }
 
+    /// <summary>Figures of this node's features that the leader adds up, by name; null if there are none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public ImmutableSortedDictionary<string, int>? Counters { get; init; }
+
     /// <summary>The name prefix of all node leases.</summary>
     public const string Prefix = "node/";
 

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using Fabric.Messages;
 
 namespace Fabric.Cluster;
 
@@ -22,8 +21,8 @@ public sealed record ClusterSettings(
     /// <summary>How long all members must run a new release before the upgrade is finalized. If null, only an operator finalizes it.</summary>
     public TimeSpan? FinalizeAfter { get; init; }
 
-    /// <summary>The ranges of the Services' ClusterIPs, if known.</summary>
-    public ImmutableArray<Cidr> ServiceCidrs { get; init; } = [];
+    /// <summary>The leader takes its own dependencies for those of all nodes. Null if they are unknown.</summary>
+    public INodeDependencies? Dependencies { get; init; }
 
     public ClusterStreamSettings Streams { get; init; } = ClusterStreamSettings.Default;
 }

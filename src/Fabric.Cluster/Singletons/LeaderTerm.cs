@@ -36,8 +36,11 @@ public sealed class LeaderTerm
 
     public ClusterInterfaces Interfaces { get; set; } = new([]);
 
+    /// <summary>The values of each of the nodes' <see cref="NodeLeaseRecord.Counters"/>, by its name.</summary>
+    public ILookup<string, (NodeName Node, int Value)> Counters { get; internal set; } = Array.Empty<(NodeName, int)>().ToLookup(_ => "");
+
     /// <summary>
-    /// Set by a controller that needs the newest event format. A newly installed cluster then enables that format without the usual delay,
+    /// Set in each round by a controller that needs the newest event format. A newly installed cluster then enables that format without the usual delay,
     /// because it has no earlier release to roll back to.
     /// </summary>
     public bool NeedsNewestFormat { get; set; }
@@ -88,5 +91,6 @@ public sealed class LeaderTerm
     {
         _faults.Clear();
         StoreFault = null;
+        NeedsNewestFormat = false;
     }
 }

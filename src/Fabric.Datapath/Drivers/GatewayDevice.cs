@@ -50,7 +50,7 @@ public sealed class GatewayDevice(RouteNetlink host, Sysctl sysctl, HostConnecti
         AddressFamily[] families = [.. request.PodCidrs.Select(c => c.Network.NetFamily).Distinct()];
         var actual = families.SelectMany(f => host.ListRoutes(f)).ToArray();
         var clusterCidrs = request.Features.Any(f => f.RoutesPods) ? [] : request.ClusterCidrs;
-        var plan = GatewayPlan.Of(request.PodCidrs, clusterCidrs, link.Index, actual, request.Features.SelectMany(f => f.GatewayRoutes));
+        var plan = GatewayPlan.Of(request.PodCidrs, clusterCidrs, link.Index, actual, request.Features.SelectMany(f => f.GatewayRoutes), request.Bypassed);
         SyncAddresses(request, plan, link, changes);
         if (!link.IsUp)
         {
@@ -60,7 +60,10 @@ public sealed class GatewayDevice(RouteNetlink host, Sysctl sysctl, HostConnecti
         Route[] routes = [.. families.SelectMany(family => AddRoutes(request, plan, family, link, changes))];
         WriteRuleset(request, plan, changes);
         var network = new HostNetwork(
-            host, connections, _sysctls, _featureTables, [.. actual.Where(r => r.LinkIndex == link.Index).Select(GatewayPlan.DestinationOf)], changes);
+            host, connections, _sysctls, _featureTables, [.. actual.Where(r => r.LinkIndex == link.Index).Select(GatewayPlan.DestinationOf)], changes)
+        {
+            Bypassed = [.. request.Bypassed],
+        };
         foreach (var feature in request.Features)
         {
             feature.Apply(network, _applied.GetValueOrDefault(feature.GetType()));

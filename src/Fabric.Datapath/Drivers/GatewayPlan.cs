@@ -22,17 +22,22 @@ internal sealed record GatewayPlan(
     /// <param name="gateway">The gateway device's index: routes through it are Fabric's.</param>
     /// <param name="existing">The routes of the main table.</param>
     /// <param name="extra">Destinations that features route to the gateway.</param>
-    public static GatewayPlan Of(
-        ImmutableArray<Cidr> podCidrs, ImmutableArray<Cidr> clusterCidrs, int gateway, IEnumerable<Route> existing, params IEnumerable<Cidr> extra)
+    /// <param name="bypassed">Addresses that the routes leave out.</param>
+    public static GatewayPlan Of(ImmutableArray<Cidr> podCidrs, ImmutableArray<Cidr> clusterCidrs, int gateway, IReadOnlyList<Route> existing,
+        IEnumerable<Cidr> extra, IEnumerable<IpAddress> bypassed)
     {
         ImmutableArray<Route> foreign = [.. existing.Where(r => r.LinkIndex != gateway && Overlaps(clusterCidrs, r))];
         ImmutableArray<Cidr> subnets = [.. foreign.Where(IsConnectedRoute).Select(DestinationOf).Distinct().Order()];
         ImmutableArray<GatewayLayout.Address> addresses = [.. GatewayLayout.Addresses(podCidrs).Where(a => !subnets.Any(l => l.Contains(a.Value)))];
         // If a foreign route via a router covers a local pod CIDR, add a route for that CIDR, so that local pods stay reachable.
         var shadowedCidrs = podCidrs.Where(block => foreign.Any(o => !IsConnectedRoute(o) && DestinationOf(o).Contains(block)));
+        ImmutableArray<Cidr> ranges = [.. clusterCidrs, .. shadowedCidrs, .. extra];
+        // A foreign route within a range keeps its addresses already, and the smaller routes around one of them would override it.
+        var winning = existing.Where(r => r.LinkIndex != gateway).Select(DestinationOf).Where(destination => ranges.Any(range => range.Contains(destination)));
+        var protectedRanges = CidrSets.RemoveNested(winning);
+        var destinations = CidrSets.Subtract(ranges, bypassed.Where(address => !protectedRanges.Any(range => range.Contains(address))));
         return new GatewayPlan(addresses,
-            [.. GatewayLayout.Routes(podCidrs, [.. clusterCidrs, .. shadowedCidrs, .. extra]).Where(r => addresses.Any(a => a.Value == r.Source))],
-            foreign, subnets);
+            [.. GatewayLayout.Routes(podCidrs, destinations).Where(r => addresses.Any(a => a.Value == r.Source))], foreign, subnets);
     }
 
     public static Cidr DestinationOf(Route route) => new(IpAddress.From(route.Destination.BaseAddress), route.Destination.PrefixLength);

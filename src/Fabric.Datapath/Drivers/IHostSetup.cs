@@ -32,4 +32,8 @@ public interface IHostSetup
 /// <param name="PreviousRoutes">The destinations that were routed to the gateway device before the pass, perhaps by an earlier agent.</param>
 /// <param name="Changes">Receives a sentence for each change.</param>
 public sealed record HostNetwork(RouteNetlink Netlink, HostConnections Connections, GatewaySysctls Sysctls, OwnedTables Tables,
-    ImmutableArray<Cidr> PreviousRoutes, ImmutableArray<string>.Builder Changes);
+    ImmutableArray<Cidr> PreviousRoutes, ImmutableArray<string>.Builder Changes)
+{
+    /// <inheritdoc cref="GatewayRequest.Bypassed"/>
+    public ImmutableArray<IpAddress> Bypassed { get; init; } = [];
+}

@@ -162,6 +162,12 @@ public sealed record GatewayRequest(
     /// <summary>The Service CIDRs. An address in them never counts as one of the node's own.</summary>
     public ImmutableArray<Cidr> ServiceCidrs { get; init; } = [];
 
+    /// <summary>The addresses of the API servers and the cluster store.</summary>
+    public ImmutableArray<IpAddress> ControlPlane { get; init; } = [];
+
+    /// <summary>The addresses that are never routed to the gateway, so that a wrong range can't cut the node off.</summary>
+    public IEnumerable<IpAddress> Bypassed => ControlPlane.Concat(Vteps);
+
     /// <summary>The features' host configurations. Each must be of a different type.</summary>
     public ImmutableArray<IHostSetup> Features { get; init; } = [];
 }

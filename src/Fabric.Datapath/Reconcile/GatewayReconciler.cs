@@ -13,7 +13,7 @@ namespace Fabric.Datapath.Reconcile;
 /// without host ports, cause no work.
 /// </remarks>
 public sealed class GatewayReconciler(IKernel kernel, NodeProjection projection, Reconciler reconciler, ImmutableArray<Cidr> noMasqueradeCidrs,
-    ImmutableArray<Cidr> serviceCidrs, IEnumerable<HostSetupFactory> features, TimeProvider time, ILogger<GatewayReconciler> log)
+    IEnumerable<HostSetupFactory> features, TimeProvider time, ILogger<GatewayReconciler> log)
 {
     private static readonly TimeSpan ResyncInterval = TimeSpan.FromMinutes(1);
 
@@ -24,6 +24,8 @@ public sealed class GatewayReconciler(IKernel kernel, NodeProjection projection,
     private const int MaxListedRoutes = 5;
 
     private readonly AsyncSignal _wake = new();
+
+    private readonly List<HostSetupFactory> _features = [.. features];
 
     // Callers that wait for a pass that begins after their call.
     private readonly List<TaskCompletionSource> _waiting = [];
@@ -38,6 +40,22 @@ public sealed class GatewayReconciler(IKernel kernel, NodeProjection projection,
 
     /// <summary>A warning about foreign routes into the cluster CIDRs; null if there are none.</summary>
     public string? ForeignRoutesWarning { get; private set; }
+
+    /// <inheritdoc cref="GatewayRequest.ControlPlane"/>
+    public ImmutableArray<IpAddress> ControlPlane
+    {
+        get;
+        set
+        {
+            if (field.SequenceEqual(value))
+                return;
+            field = value;
+            Invalidate();
+        }
+    } = [];
+
+    /// <summary>Adds a host configuration that depends on more than the node's state. Its owner calls <see cref="Wake"/> after a change.</summary>
+    public void Add(HostSetupFactory feature) => _features.Add(feature);
 
     /// <summary>Called when the state has changed.</summary>
     public void Wake() => _wake.Set();
@@ -183,9 +201,10 @@ public sealed class GatewayReconciler(IKernel kernel, NodeProjection projection,
         [.. bridge.Vteps.Concat(projection.State.Tunnels.Values.SelectMany(t => t.Vteps)).Distinct().Order()])
     {
         HostPorts = HostPorts(),
-        ServiceCidrs = serviceCidrs,
+        ServiceCidrs = bridge.ServiceCidrs ?? [],
+        ControlPlane = ControlPlane,
         Features = FeatureSetups(),
     };
 
-    private ImmutableArray<IHostSetup> FeatureSetups() => [.. features.Select(feature => feature(projection.State))];
+    private ImmutableArray<IHostSetup> FeatureSetups() => [.. _features.Select(feature => feature(projection.State))];
 }

@@ -30,6 +30,7 @@ internal sealed class ApiAccess : IDisposable
         var configuration = loaded.Client;
         ExpiresAt = loaded.ExpiresAt;
         CaFingerprints = [.. (configuration.SslCaCerts ?? []).Select(certificate => certificate.GetCertHashString(HashAlgorithmName.SHA256))];
+        var configuredUrl = configuration.Host;
         CanFailOver = Uri.TryCreate(configuration.Host, UriKind.Absolute, out var url) && url is { Scheme: "https", AbsolutePath: "/" };
         UnreachableHint = target.Kubeconfig is null && server is null && !File.Exists(Path.Combine(ApiServerAddress.Folder, "host"))
             ? $" If the cluster has no kube-proxy, {ApiServerAddress.Remedy}." : "";
@@ -43,6 +44,8 @@ internal sealed class ApiAccess : IDisposable
         try
         {
             Client = CreateClient(loaded);
+            var configured = server is null ? Client.BaseUri : new Uri(configuredUrl);
+            FirstHop = (ApiProxy.For(configured, loaded.ProxyUrl, Environment.GetEnvironmentVariable)?.Address ?? configured).IdnHost;
         }
         catch (Exception e) when (e is KubeConfigException or IOException or UnauthorizedAccessException or CryptographicException or FormatException)
         {
@@ -54,6 +57,9 @@ internal sealed class ApiAccess : IDisposable
 
     /// <inheritdoc cref="KubernetesApi.CaFingerprints"/>
     public ImmutableArray<string> CaFingerprints { get; }
+
+    /// <inheritdoc cref="KubernetesApi.FirstHop"/>
+    public string FirstHop { get; }
 
     /// <summary>The failover server; null for the configured one.</summary>
     public IPEndPoint? Server { get; }

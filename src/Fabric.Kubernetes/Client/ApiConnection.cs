@@ -48,6 +48,9 @@ internal sealed class ApiConnection : IDisposable
     /// <inheritdoc cref="KubernetesApi.CaFingerprints"/>
     public ImmutableArray<string> CaFingerprints => _access.CaFingerprints;
 
+    /// <inheritdoc cref="KubernetesApi.FirstHop"/>
+    public string FirstHop => _access.FirstHop;
+
     /// <summary>Cancelled once another server has taken over. Watches must reconnect, because a server without etcd keeps them open and silent.</summary>
     public CancellationToken FailedOver => _failedOver.Token;
 

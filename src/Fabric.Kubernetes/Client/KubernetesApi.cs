@@ -55,6 +55,9 @@ public sealed class KubernetesApi : IKubernetesApi, IDisposable, IAsyncDisposabl
     /// <summary>The SHA-256 fingerprints of the cluster's certificate authorities. Empty if the system's are trusted.</summary>
     public ImmutableArray<string> CaFingerprints => _connection.CaFingerprints;
 
+    /// <summary>The name or address of the configured API server, or of the proxy through which it is reached.</summary>
+    public string FirstHop => _connection.FirstHop;
+
     public Task<T> GetAsync<T>(ResourceKind<T> kind, string? ns, string name, CancellationToken cancellationToken)
         where T : class, IApiObject => CallAsync(new(HttpMethod.Get, kind.Path(ns, name)), kind, ObjectReader(kind), cancellationToken);
 

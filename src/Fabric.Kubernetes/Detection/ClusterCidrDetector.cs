@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using Fabric.Messages;
 
 namespace Fabric.Kubernetes;
 
@@ -35,8 +34,9 @@ public sealed class ClusterCidrDetector(IKubernetesReader api)
     public async Task<ImmutableSortedDictionary<string, DetectedOption>> DetectAsync(CancellationToken cancellationToken)
     {
         var found = new Dictionary<string, DetectedOption>();
-        if (await ServiceCidrsAsync(cancellationToken) is { Length: > 0 } ranges)
-            found[ServiceCidr] = new DetectedOption(string.Join(',', ranges), "the ServiceCIDR objects");
+        // The other ServiceCIDR objects are not part of the option: the agent follows them while it runs, and a wrong one must not prevent its start.
+        if ((await ListAsync(ServiceCidrObject.Resource, ObjectQuery.All, cancellationToken)).FirstOrDefault(o => o.IsDefault)?.Spec?.Cidrs is [_, ..] ranges)
+            found[ServiceCidr] = new DetectedOption(string.Join(',', ranges), "the ServiceCIDR kubernetes");
         // The flags of running components take precedence over stored configuration.
         foreach (var read in (Func<AddCandidate, CancellationToken, Task>[])[ReadPodsAsync, ReadK3sAsync, ReadKubeadmAsync, ReadKubeProxyAsync])
         {
@@ -97,17 +97,6 @@ public sealed class ClusterCidrDetector(IKubernetesReader api)
         var nodes = await api.ListAsync(NodeObject.Resource, ObjectQuery.All, SampledNodes, null, null, cancellationToken);
         if (nodes.Items.FirstOrDefault(node => node.Spec?.PodCIDRs is [_, ..]) is { } allocated)
             add(PodCidrSource, "kubernetes", $"spec.podCIDRs of Node {allocated.Metadata.Name}");
-    }
-
-    /// <summary>Reads the ServiceCIDR objects, and drops nested ranges, because the agent's option allows no overlaps.</summary>
-    private async Task<Cidr[]> ServiceCidrsAsync(CancellationToken cancellationToken)
-    {
-        Cidr[] all =
-        [
-            .. (await ListAsync(ServiceCidrObject.Resource, ObjectQuery.All, cancellationToken)).SelectMany(o => o.Spec?.Cidrs ?? [])
-                .Select(text => Cidr.TryParse(text, null, out var cidr) ? cidr : (Cidr?)null).OfType<Cidr>().Distinct(),
-        ];
-        return [.. all.Where(cidr => !all.Any(wider => wider != cidr && wider.Contains(cidr))).Order()];
     }
 
     /// <summary>Reads the flags of a static pod. kubeadm, kind and RKE2 label it with <c>component</c>, Talos and kOps with <c>k8s-app</c>.</summary>

@@ -1,5 +1,7 @@
 using System.Collections.Immutable;
+using System.Globalization;
 using System.Text.Json.Serialization;
+using Fabric.Messages;
 
 namespace Fabric.Kubernetes;
 
@@ -89,6 +91,13 @@ public sealed record ServiceCidrObject(ObjectMeta Metadata, ServiceCidrSpec? Spe
 {
     public static ResourceKind<ServiceCidrObject> Resource { get; } =
         new("networking.k8s.io", "v1", "ServiceCIDR", "servicecidrs", IsNamespaced: false, ServiceJson.Default.ServiceCidrObject);
+
+    /// <summary>Whether the API server has created it from its <c>--service-cluster-ip-range</c>.</summary>
+    [JsonIgnore]
+    public bool IsDefault => Metadata.Name == "kubernetes";
+
+    public ImmutableArray<Cidr> Ranges() =>
+        [.. (Spec?.Cidrs ?? []).Select(text => Cidr.TryParse(text, CultureInfo.InvariantCulture, out var cidr) ? cidr : (Cidr?)null).OfType<Cidr>()];
 }
 
 public sealed record ServiceCidrSpec(ImmutableArray<string>? Cidrs = null);

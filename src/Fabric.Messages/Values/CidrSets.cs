@@ -13,6 +13,16 @@ public static class CidrSets
         return remaining;
     }
 
+    /// <summary>The blocks without some addresses, which need not be in any of them.</summary>
+    public static ImmutableArray<Cidr> Subtract(IEnumerable<Cidr> blocks, IEnumerable<IpAddress> except)
+    {
+        var sorted = except.Order().ToList();
+        return [.. blocks.SelectMany(block => Subtract(block, Within(block).Select(address => new Cidr(address, address.Width))))];
+
+        IEnumerable<IpAddress> Within(Cidr block) =>
+            sorted.Skip(sorted.BinarySearch(block.Network) is var found && found < 0 ? ~found : found).TakeWhile(block.Contains);
+    }
+
     /// <summary>Removes blocks that lie within others. After sorting, a block directly follows those that contain it.</summary>
     public static ImmutableArray<Cidr> RemoveNested(IEnumerable<Cidr> blocks)
     {

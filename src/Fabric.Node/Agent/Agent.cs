@@ -8,6 +8,7 @@ using Fabric.Agent.CniSpec;
 using Fabric.Agent.Endpoints;
 using Fabric.Agent.Options;
 using Fabric.Agent.Remoting;
+using Fabric.Cluster;
 using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;
@@ -92,8 +93,8 @@ public sealed partial class Agent(NodeOptions options, string version, ILoggerFa
         await core.LoadAsync(cancellationToken);
         var (underlay, remoting) = (services.GetRequiredService<UnderlayWatch>(), services.GetService<AgentRemoting>());
         // Leaving the Akka cluster takes seconds. The other components stop afterwards, so that pods are served meanwhile.
-        using var stopSource = remoting is null ? CancellationTokenSource.CreateLinkedTokenSource(cancellationToken) : new CancellationTokenSource();
-        using var leaveSource = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, stopSource.Token);
+        using var stopSource = new CancellationTokenSource();
+        using var leaveSource = CancellationTokenSource.CreateLinkedTokenSource(stopSource.Token);
         await using var endpoints = await AgentEndpoints.OpenAsync(services, stopSource.Token);
         using var socket = ListenForCni();
         var (cni, telemetry) = (services.GetRequiredService<CniService>(), services.GetRequiredService<AgentTelemetry>());
@@ -108,6 +109,7 @@ public sealed partial class Agent(NodeOptions options, string version, ILoggerFa
             core.RunAsync(replaced, recovered.SetResult, stopSource.Token),
             RunAfterAsync(recovered.Task, () => RestartAfterAsync(underlay.RunAsync(() => PeerVteps(projection.State), stopSource.Token)), stopSource.Token),
             RestartAfterAsync(guard.RunAsync(services.GetRequiredService<ClusterLink>(), stopSource.Token)),
+            ShutDownWhenRequestedAsync(),
             .. remoting is null ? Array.Empty<Task>() : [JoinClusterAsync(remoting)],
             Task.Run(() => listener.RunAsync(stopSource.Token), CancellationToken.None),
         ];
@@ -121,16 +123,30 @@ public sealed partial class Agent(NodeOptions options, string version, ILoggerFa
                 await Task.Run(() => agentRemoting.RunAsync(endpoints.QueryHandler, leaveSource.Token, stopSource.Token), CancellationToken.None);
         }
 
+        async Task ShutDownWhenRequestedAsync()
+        {
+            using var requested = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, stopSource.Token);
+            await NoThrow.Delay(Timeout.InfiniteTimeSpan, time, requested.Token);
+            stopSource.Token.ThrowIfCancellationRequested();
+            await core.PrepareStopAsync();
+            if (remoting is not null)
+                await LeaveClusterAsync();
+        }
+
+        // The first task that ends stops all others, so this one keeps waiting, and JoinClusterAsync ends once the agent has left.
+        Task LeaveClusterAsync()
+        {
+            leaveSource.Cancel();
+            return Task.Delay(Timeout.InfiniteTimeSpan, time, stopSource.Token);
+        }
+
         async Task RestartAfterAsync(Task change)
         {
             await change;
             services.GetRequiredService<PodCidrReconciler>().IsRestarting = true;
-            if (remoting is null || !node.Vteps.All(Underlay.IsLocalAddress))
-                return;
-            // The node still has its address, so it can leave the Akka cluster gracefully. The first task that ends stops all others, so this
-            // one keeps waiting, and JoinClusterAsync ends once the agent has left.
-            leaveSource.Cancel();
-            await Task.Delay(Timeout.InfiniteTimeSpan, time, stopSource.Token);
+            // Only a node that still has its address can leave the Akka cluster gracefully.
+            if (remoting is not null && node.Vteps.All(Underlay.IsLocalAddress))
+                await LeaveClusterAsync();
         }
 
         string? RestartReason() => underlay.RestartReason ?? (guard.ConfirmedSettings is null ? null : "the changed options match the cluster");

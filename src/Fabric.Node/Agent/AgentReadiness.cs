@@ -1,5 +1,6 @@
 using Fabric.Agent.Base;
 using Fabric.Agent.Cluster;
+using Fabric.Agent.Kubernetes;
 using Fabric.Agent.Options;
 using Fabric.Cluster;
 using Fabric.Datapath.Reconcile;
@@ -12,7 +13,7 @@ namespace Fabric.Node.Agent;
 /// <remarks>Readiness does not depend on the cluster store or on other nodes: a node that has a pod CIDR attaches pods without them.</remarks>
 public sealed class AgentReadiness(
     NodeProjection projection, Reconciler reconciler, GatewayReconciler gateway, MembershipStatus membership, StoreConnectivity store, JournalHealth journal,
-    NodeParameters node)
+    NodeParameters node, OwnNode? nodeObject = null)
 {
     /// <summary>Whether recovery has finished.</summary>
     public bool HasRecovered { get; set; }
@@ -40,6 +41,8 @@ public sealed class AgentReadiness(
             return NotAvailable(
                 $"the cluster store has not confirmed this node's pod CIDR since the boot or a change of cluster: {store.Fault ?? "waiting for its response"}");
         }
+        if (membership.PodCidrSource == PodCidr.SourceKubernetes && nodeObject?.CheckPodCidrs(state.PodCidrs) is { } mismatch)
+            return NotAvailable($"this node's pod CIDR is not confirmed: {mismatch}");
         if (reconciler.OutageReason is { } reason)
             return state.Ports.IsEmpty ? NotAvailable(reason) : new Readiness((int)CniErrorCode.NotAvailableAndImpaired, reason);
         if (reconciler.Refusals.FirstOrDefault(r => r.Kind == Bridge.Id(state.Bridge.Configured.Bridge).Kind) is { } refusal)

@@ -2,6 +2,7 @@ using Fabric.Actors;
 using Fabric.Agent.Base;
 using Fabric.Agent.Cluster;
 using Fabric.Agent.CniServer;
+using Fabric.Agent.Dependencies;
 using Fabric.Agent.Endpoints;
 using Fabric.Agent.Features;
 using Fabric.Agent.Mtu;
@@ -47,7 +48,7 @@ internal static class ControlPlane
             var log = s.GetLogger<ClusterLink>();
             return new EventLoop(StoreLoop, e => log.LogError(e, "unexpected failure in the cluster store"));
         })
-        .AddSingleton(CreateClusterAccess)
+        .AddSingleton(CreateClusterAccess).AddSingleton<HostDependencies>()
         .AddSingleton<BootConfirmed>(s => () => s.GetRequiredService<StateDirectory>().IsBootConfirmed(s.GetRequiredService<NodeParameters>().BootId))
         .AddSingleton<Func<double>>(Random.Shared.NextDouble)
         .AddSingleton(s => s.Create<NodeReader>(s.GetRequiredService<NodeView>(), s.GetRequiredService<StateDirectory>().JournalPath));
@@ -133,7 +134,7 @@ internal static class ControlPlane
         {
             var options = s.GetRequiredService<NodeOptions>();
             return new GatewayReconciler(s.GetRequiredService<IKernel>(), s.GetRequiredService<NodeProjection>(), s.GetRequiredService<Reconciler>(),
-                options.NoMasqueradeCidrs, options.ServiceCidrs,
+                options.NoMasqueradeCidrs,
                 [.. AgentFeature.All.Select(feature => feature.NewHostSetup(options)).OfType<HostSetupFactory>()],
                 s.GetRequiredService<TimeProvider>(), s.GetLogger<GatewayReconciler>());
         })
@@ -150,7 +151,7 @@ internal static class ControlPlane
 
     /// <summary>Registers the node's cluster membership and stream followers.</summary>
     public static IServiceCollection AddCluster(this IServiceCollection services) => services
-        .AddSingleton<ClusterFeatures>()
+        .AddSingleton<ClusterFeatures>().AddPart<NodeDependencies>().AddStatus<NodeDependencies>()
         .AddSingleton<RebuildStatus>().AddStatus<RebuildStatus>().AddSingleton<IMetricSource>(s => s.GetRequiredService<RebuildStatus>())
         .AddPart(s =>
         {
@@ -163,6 +164,7 @@ internal static class ControlPlane
                     access.MarkCidrsConfirmed();
                 }, s.GetRequiredService<TimeProvider>(), s.GetRequiredService<ILoggerFactory>())
             {
+                Dependencies = s.GetRequiredService<NodeDependencies>(),
                 Placement = s.GetService<SingletonPlacement>(),
                 ReachableAgents = s.GetService<ReachableAgents>(),
             };

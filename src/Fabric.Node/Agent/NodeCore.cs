@@ -33,6 +33,9 @@ internal sealed class NodeCore(
 
     private static readonly TimeSpan SyncTimeout = TimeSpan.FromSeconds(10);
 
+    /// <summary>Leaves time to stop within the ten seconds that nodes commonly give their critical pods at shutdown.</summary>
+    private static readonly TimeSpan PrepareStopTimeout = TimeSpan.FromSeconds(6);
+
     /// <summary>Replays the journal once. All other components depend on the resulting state.</summary>
     /// <exception cref="JournalException">The journal is damaged.</exception>
     /// <exception cref="AgentException">The journal holds an event that only a newer version knows.</exception>
@@ -73,6 +76,21 @@ internal sealed class NodeCore(
             if (!part.StartsBeforeRecovery)
                 await recoveryDone.Task;
             await part.RunAsync(stopping.Token);
+        }
+    }
+
+    /// <summary>Lets the components finish urgent work. Call it before cancelling <see cref="RunAsync"/>.</summary>
+    public async Task PrepareStopAsync()
+    {
+        using var timeout = new CancellationTokenSource(PrepareStopTimeout, time);
+        try
+        {
+            foreach (var part in readiness.HasRecovered ? parts : [])
+                await part.PrepareStopAsync(timeout.Token);
+        }
+        catch (OperationCanceledException) when (timeout.IsCancellationRequested)
+        {
+            log.LogWarning("the agent stops with unfinished work after {Seconds} s; its next start completes it", PrepareStopTimeout.TotalSeconds);
         }
     }
 

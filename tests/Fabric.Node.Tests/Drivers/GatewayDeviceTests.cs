@@ -134,6 +134,30 @@ public sealed class GatewayDeviceTests : IDisposable
         Assert.Equal("1 2", $"{Read("ipv6/conf/all/forwarding")} {Read($"ipv6/conf/{Nic}/accept_ra")}");
     }
 
+    [SkippableTheory]
+    [InlineData("10.60.0.0/16", "10.60.7.10", "10.60.7.11", "10.60.8.0/24", "10.60.8.5")]
+    [InlineData("fd00:60::/48", "fd00:60:0:7::a", "fd00:60:0:7::b", "fd00:60:0:8::/64", "fd00:60:0:8::5")]
+    public void The_control_plane_and_other_nodes_are_never_routed_to_the_gateway(string pool, string server, string pod, string foreign, string peer)
+    {
+        Set($"ipv6/conf/{Nic}/disable_ipv6", "0");
+        _host.Ip("route", "add", $"{new Cidr(IpAddress.Parse(server), 8)}", "dev", Nic);
+        _host.Ip("route", "add", foreign, "dev", Nic);
+        var request = s_request with
+        {
+            PodCidrs = [.. s_request.PodCidrs, Cidr.Parse("fd00:10:244::/64")], ClusterCidrs = [.. s_request.ClusterCidrs, Cidr.Parse(pool)],
+        };
+        Configure(request);
+        Assert.Equal([Gateway, Gateway, Nic], DevicesFor(server, pod, peer));
+
+        Configure(request with { ControlPlane = [IpAddress.Parse(server)], Vteps = [IpAddress.Parse(peer)] });
+        Assert.Equal([Nic, Gateway, Nic, Nic], DevicesFor(server, pod, peer, $"{IpAddress.Parse(peer).Plus(1)}"));
+
+        Configure(request with { Vteps = [IpAddress.Parse(pod)] });
+        Assert.Equal([Gateway, Nic], DevicesFor(server, pod));
+
+        IEnumerable<string> DevicesFor(params string[] addresses) => addresses.Select(a => _host.Ip("route", "get", a).Split(" dev ")[1].Split(' ')[0]);
+    }
+
     [SkippableFact]
     public void Service_routes_and_rules_are_repaired_and_are_removed_together_with_their_UDP_connections()
     {

@@ -71,15 +71,15 @@ public sealed class DetectedOptionsTests : IDisposable
     }
 
     [Fact]
-    public async Task ServiceCIDR_objects_come_first_and_may_overlap()
+    public async Task The_default_ServiceCIDR_comes_first_and_another_cannot_spoil_the_option()
     {
         AddPod("component", "kube-controller-manager", "--cluster-cidr=10.1.0.0/16");
-        AddPod("component", "kube-apiserver", "--service-cluster-ip-range=10.96.0.0/24");
+        AddPod("component", "kube-apiserver", "--service-cluster-ip-range=10.97.0.0/24");
         _cluster.Add(null, ServiceCidrObject.Resource,
             new ServiceCidrObject(new ObjectMeta("kubernetes"), new ServiceCidrSpec(["10.96.0.0/24", "fd00:96::/112"])));
-        _cluster.Add(null, ServiceCidrObject.Resource, new ServiceCidrObject(new ObjectMeta("more"), new ServiceCidrSpec(["10.96.0.0/16"])));
+        _cluster.Add(null, ServiceCidrObject.Resource, new ServiceCidrObject(new ObjectMeta("more"), new ServiceCidrSpec(["10.1.0.0/16"])));
 
-        Assert.Equal("10.1.0.0/16 fabric 10.96.0.0/16,fd00:96::/112", await DetectAsync());
+        Assert.Equal("10.1.0.0/16 fabric 10.96.0.0/24,fd00:96::/112", await DetectAsync());
     }
 
     [Fact]

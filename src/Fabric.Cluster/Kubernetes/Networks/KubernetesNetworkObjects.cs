@@ -7,7 +7,7 @@ namespace Fabric.Cluster.Kubernetes;
 
 /// <summary>The cluster's Network objects in the Kubernetes API.</summary>
 public sealed class KubernetesNetworkObjects(IKubernetesApi api, TimeProvider time, ILogger log)
-    : WatchedNetworkObjects<NetworkObject>(api, NetworkObject.Resource, time, log)
+    : WatchedNetworkObjects<NetworkObject>(api, NetworkObject.Resource, NetworkObject.Finalizer, time, log)
 {
     private readonly NetworkObjectWriter _writer = new(api, time, log);
 

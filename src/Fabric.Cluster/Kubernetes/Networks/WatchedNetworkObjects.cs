@@ -11,16 +11,17 @@ public abstract class WatchedNetworkObjects<T> : INetworkObjects
     where T : class, IApiObject
 {
     private readonly TimeProvider _time;
+    private readonly DeletionCheck<T> _deletions;
     private readonly ChangeSignal _resultsChanged = new();
     private ImmutableSortedDictionary<string, NetworkResult> _results = ImmutableSortedDictionary<string, NetworkResult>.Empty;
-    private ImmutableSortedDictionary<ObjectKey, T>? _cachedObjects;
+    private (object? Objects, long Deletions) _cached;
     private ImmutableArray<NetworkObservation> _observations = [];
 
     /// <param name="log">Logs a failure once, however long it lasts.</param>
     /// <param name="isOptional">Whether the CRD is optional, so that its absence is not logged.</param>
-    protected WatchedNetworkObjects(IKubernetesApi api, ResourceKind<T> kind, TimeProvider time, ILogger log, bool isOptional = false)
+    protected WatchedNetworkObjects(IKubernetesApi api, ResourceKind<T> kind, string finalizer, TimeProvider time, ILogger log, bool isOptional = false)
     {
-        _time = time;
+        (_time, _deletions) = (time, new DeletionCheck<T>(api, kind, finalizer, time, log));
         Objects = new Informer<T, T>(api, kind, ObjectQuery.All, o => o, time, log) { LogsMissingKind = !isOptional };
     }
 
@@ -30,10 +31,10 @@ public abstract class WatchedNetworkObjects<T> : INetworkObjects
 
     public virtual ImmutableArray<NetworkObservation>? Snapshot()
     {
-        if (!ReferenceEquals(_cachedObjects, Objects.Objects))
+        if (!ReferenceEquals(_cached.Objects, Objects.Objects) || _cached.Deletions != _deletions.Changed.Count)
         {
-            _cachedObjects = Objects.Objects;
-            _observations = [.. _cachedObjects.Values.Select(Observe)];
+            _cached = (Objects.Objects, _deletions.Changed.Count);
+            _observations = [.. Objects.Objects.Values.Where(stored => !_deletions.IsUncertain(stored)).Select(Observe)];
         }
         return _observations;
     }
@@ -48,7 +49,10 @@ public abstract class WatchedNetworkObjects<T> : INetworkObjects
     {
         try
         {
-            await TaskGroup.RunAsync(token => [Objects.RunAsync(token), WriteAsync(token)], cancellationToken);
+            await TaskGroup.RunAsync(token =>
+            [
+                Objects.RunAsync(token), WriteAsync(token), _deletions.RunAsync(Objects, o => o, token), _deletions.Changed.ForwardAsync(Changed, token),
+            ], cancellationToken);
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {

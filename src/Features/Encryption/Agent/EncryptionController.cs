@@ -15,7 +15,7 @@ namespace Fabric.Encryption.Agent;
 /// <remarks>Each pass reads the kernel, plans, applies, and journals the result. Lives on the event loop.</remarks>
 internal sealed class EncryptionController(NodeParameters node, NodeProjection projection, ClusterLink cluster, StreamFollower<ClusterKeys.State> published,
     IWireGuard wireGuard, KeyRing keys, HandshakeTracker handshakes, FirewallMonitor firewall, ModeSelector modes, EncryptionJournal journal,
-    HostNetworkWatch hostNetwork, TimeProvider time, ILogger<EncryptionController> log) : IAgentPart
+    HostNetworkWatch hostNetwork, GatewayReconciler gateway, TimeProvider time, ILogger<EncryptionController> log) : IAgentPart
 {
     /// <summary>The kernel does not report handshakes, so passes are frequent for a while after each change.</summary>
     private static readonly TimeSpan BusyInterval = TimeSpan.FromMilliseconds(500), BusyDuration = TimeSpan.FromSeconds(15),
@@ -173,7 +173,9 @@ internal sealed class EncryptionController(NodeParameters node, NodeProjection p
     {
         var (fault, began) = ((string?)null, time.GetUtcNow());
         Sessions = planner.SessionsOf(plan);
-        var pods = projection.State.Bridge.Configured?.ClusterCidrs ?? node.Options.ClusterCidrs;
+        // Strict mode must not cut the node off if a wrong range contains the API server or another node.
+        var pods = CidrSets.Subtract(projection.State.Bridge.Configured?.ClusterCidrs ?? node.Options.ClusterCidrs,
+            projection.State.Tunnels.Values.SelectMany(peer => peer.Vteps).Concat(gateway.ControlPlane));
         ImmutableArray<string> changes = [];
         try
         {

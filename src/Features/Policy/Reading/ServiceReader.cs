@@ -26,10 +26,6 @@ public static class ServiceReader
         return addresses.Count == 0 || Ports(slice.Ports) is not { IsEmpty: false } ports ? null : new SliceEndpoints(service, [.. addresses], ports);
     }
 
-    /// <summary>The CIDRs of a ServiceCIDR object.</summary>
-    public static ImmutableArray<Cidr> Read(ServiceCidrObject range) =>
-        [.. (range.Spec?.Cidrs ?? []).Select(t => Cidr.TryParse(t, CultureInfo.InvariantCulture, out var cidr) ? cidr : (Cidr?)null).OfType<Cidr>()];
-
     /// <summary>The Service's LoadBalancer IPs. External IPs are excluded: its author chooses them freely, and could open any address with them.</summary>
     private static ImmutableArray<IpAddress> LoadBalancerIps(ServiceObject service) =>
         service.Metadata.Labels?.ContainsKey(ServiceObject.ProxyNameLabel) == true ? []

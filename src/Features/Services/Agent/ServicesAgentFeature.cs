@@ -36,8 +36,7 @@ public sealed class ServicesAgentFeature : AgentFeature
     public override IFlowSource NewFlowSource(NodeOptions options) => new ServiceFlowSource(options.Proxy.NodePortCidrs);
 
     public override HostSetupFactory NewHostSetup(NodeOptions options) =>
-        ServiceHostSetup.CreateFactory(
-            options.ServiceCidrs, options.Proxy.NodePortCidrs, options.Proxy.HasLocalhostNodePorts, options.Proxy.MinConntrackEntries);
+        ServiceHostSetup.CreateFactory(options.Proxy.NodePortCidrs, options.Proxy.HasLocalhostNodePorts, options.Proxy.MinConntrackEntries);
 
     public override void AddServices(IServiceCollection services, NodeOptions options)
     {

@@ -11,7 +11,7 @@ namespace Fabric.Compatibility.Agent;
 /// <remarks>A kind that can't be read must not block other kinds, so it counts as empty until it can be read.</remarks>
 /// <param name="node">The node that the Events name as their source.</param>
 public sealed class Ovn4nfvNetworkObjects(IKubernetesApi api, Ovn4nfvKind kind, NodeName node, TimeProvider time, ILogger log)
-    : WatchedNetworkObjects<Ovn4nfvObject>(api, kind.Resource, time, log, isOptional: true)
+    : WatchedNetworkObjects<Ovn4nfvObject>(api, kind.Resource, kind.Finalizer, time, log, isOptional: true)
 {
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(5);
 

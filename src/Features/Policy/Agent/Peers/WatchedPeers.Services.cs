@@ -39,7 +39,7 @@ internal sealed partial class WatchedPeers
         _endpoints = new(api, EndpointSliceObject.Resource, ObjectQuery.All, ServiceReader.Read, time, log, jitter) { OnChanged = Index };
 
     private Informer<ServiceCidrObject, ImmutableArray<Cidr>> NewCidrInformer() =>
-        new(api, ServiceCidrObject.Resource, ObjectQuery.All, ServiceReader.Read, time, log, jitter)
+        new(api, ServiceCidrObject.Resource, ObjectQuery.All, range => range.Ranges(), time, log, jitter)
         {
             ListsFromCache = true,
             IsOptional = true,

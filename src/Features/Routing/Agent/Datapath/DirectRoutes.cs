@@ -37,7 +37,7 @@ public static class DirectRoutes
         return rules.Count == 0 ? [] : ["routing rules for direct routing removed"];
     }
 
-    internal static List<string> Reconcile(RouteNetlink host, RoutingHostSetup setup)
+    internal static List<string> Reconcile(RouteNetlink host, RoutingHostSetup setup, IEnumerable<IpAddress> bypassed)
     {
         var (bridge, changes) = (setup.Bridge!, new List<string>());
         var gateway = host.FindLink(bridge.Gateway.Value)!.Index;
@@ -45,7 +45,7 @@ public static class DirectRoutes
         foreach (var podCidr in bridge.PodCidrs)
         {
             var family = podCidr.Network.NetFamily;
-            var changed = SyncTable(host, family, BridgeTable, BridgeRoutes(setup, podCidr, gateway))
+            var changed = SyncTable(host, family, BridgeTable, BridgeRoutes(setup, podCidr, gateway, bypassed))
                 + SyncTable(host, family, OversizeTable, [PrepareOversizeRoute(host, podCidr, gateway, bridge.MtuBytes)])
                 + SyncTable(host, family, NeighborTable, NeighborRoutes(host, setup, podCidr.IsV6));
             foreach (var missing in RulesOf(family).Except(rules))
@@ -69,11 +69,12 @@ public static class DirectRoutes
     private static List<MarkRule> ManagedRules(RouteNetlink host) => [.. host.ListRules().Where(rule => s_tables.Contains(rule.Table))];
 
     /// <summary>The routes into the bridge. Those to Services have the tunnel's MTU too, because the host can't know which endpoint is chosen.</summary>
-    private static IEnumerable<Route> BridgeRoutes(RoutingHostSetup setup, Cidr podCidr, int gateway)
+    private static IEnumerable<Route> BridgeRoutes(RoutingHostSetup setup, Cidr podCidr, int gateway, IEnumerable<IpAddress> bypassed)
     {
         var bridge = setup.Bridge!;
         var services = setup is { ServesHost: true, HostMtuBytes: not null } ? GatewayLayout.ServiceDestinations(bridge.ServiceCidrs ?? []) : [];
-        return GatewayLayout.Routes([podCidr], [.. bridge.ClusterCidrs.Concat(services).Append(podCidr).Distinct()]).Select(route => new Route
+        var destinations = CidrSets.Subtract(bridge.ClusterCidrs.Concat(services).Append(podCidr).Distinct(), bypassed);
+        return GatewayLayout.Routes([podCidr], destinations).Select(route => new Route
         {
             Destination = GatewayDevice.ToNetwork(route.Destination), Gateway = route.NextHop.ToIPAddress(), OnLink = true, LinkIndex = gateway,
             Source = route.Source.ToIPAddress(), MtuBytes = route.Destination == podCidr ? null : setup.HostMtuBytes,

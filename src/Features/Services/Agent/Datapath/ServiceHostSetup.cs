@@ -23,13 +23,12 @@ public sealed record ServiceHostSetup(
 
     public IEnumerable<Cidr> GatewayRoutes => Mappings is null ? [] : [.. GatewayLayout.ServiceDestinations(ServiceCidrs)];
 
-    public static HostSetupFactory CreateFactory(
-        ImmutableArray<Cidr> serviceCidrs, ImmutableArray<Cidr> nodePortCidrs, bool hasLocalhostPorts, int minConntrackEntries)
+    public static HostSetupFactory CreateFactory(ImmutableArray<Cidr> nodePortCidrs, bool hasLocalhostPorts, int minConntrackEntries)
     {
         var mappings = new HostMappings();
         return state => new ServiceHostSetup(
             state.Services.Scope != ServiceScope.Off, mappings.Update(state.Bridge.Configured!, state.Services),
-            serviceCidrs, nodePortCidrs, minConntrackEntries)
+            state.Bridge.Configured!.ServiceCidrs ?? [], nodePortCidrs, minConntrackEntries)
         {
             HasLocalhostPorts = hasLocalhostPorts,
         };

@@ -44,7 +44,10 @@ public sealed class AddressController(LeaderTerm term, IAddressObjects? source, 
             return (null, loadRetry);
         if ((objects.Pools.IsEmpty ? [] : await UsedRanges.ReadAsync(term, this, cancellationToken)) is not { } usedRanges)
             return (null, RetryAfter);
-        var verdicts = PoolVerdict.ValidateAll(objects.Pools, usedRanges, term.Interfaces.ReservedAddresses);
+        // The nodes may reach the API server at a LoadBalancer IP, which must stay in its pool.
+        var essential = (term.Settings.Dependencies?.Essential.Keys ?? [])
+            .Where(address => !_addresses.State.Allocations.ContainsKey(address) && !_addresses.State.Quarantined.ContainsKey(address));
+        var verdicts = PoolVerdict.ValidateAll(objects.Pools, usedRanges, term.Interfaces.ReservedAddresses.Union(essential));
         if (await SetPoolsAsync(verdicts, cancellationToken) is { } poolsRetry)
             return (null, poolsRetry);
         var refused = new Dictionary<string, string>(StringComparer.Ordinal);

@@ -13,7 +13,9 @@ internal sealed record PoolVerdict(PoolObservation Pool, string Reason, string? 
 
     /// <summary>Validates all pools. If two overlap, the older one is used, so that a new pool never disturbs one that is in use.</summary>
     /// <param name="usedRanges">The CIDRs that are in use for other purposes, each with a description.</param>
-    /// <param name="reserved">The network and broadcast addresses of the nodes' subnets. They are removed from the valid pools' ranges.</param>
+    /// <param name="reserved">
+    /// The network and broadcast addresses of the nodes' subnets, and the addresses that the nodes depend on. They are removed from the valid pools' ranges.
+    /// </param>
     public static ImmutableArray<PoolVerdict> ValidateAll(
         ImmutableArray<PoolObservation> pools, IReadOnlyCollection<UsedRange> usedRanges, ImmutableSortedSet<IpAddress> reserved)
     {
@@ -26,7 +28,8 @@ internal sealed record PoolVerdict(PoolObservation Pool, string Reason, string? 
     private PoolVerdict ExcludeReserved(ImmutableSortedSet<IpAddress> reserved) =>
         Pool.Ranges.SelectMany(r => r.Except(reserved)).ToImmutableArray() is { IsEmpty: false } ranges
             ? this with { Pool = Pool with { Ranges = ranges } }
-            : new PoolVerdict(Pool, Invalid, "spec.addresses has only network or broadcast addresses of the nodes' subnets: add host addresses");
+            : new PoolVerdict(Pool, Invalid,
+                "spec.addresses has only network or broadcast addresses of the nodes' subnets, or those of routers or the control plane: add unused ones");
 
     private static PoolVerdict Validate(PoolObservation pool, IEnumerable<PoolVerdict> older, IReadOnlyCollection<UsedRange> usedRanges)
     {
