@@ -59,7 +59,8 @@ spec:
               addresses:
                 description: CIDRs, ranges (FIRST-LAST) and single addresses, IPv4
                   and IPv6. Network and broadcast addresses of these CIDRs and of
-                  the nodes' subnets are never assigned.
+                  the nodes' subnets, and the addresses of the nodes' routers and
+                  control plane, are never assigned.
                 items:
                   maxLength: 81
                   pattern: ^[0-9a-fA-F:.]+(/[0-9]{1,3}| *- *[0-9a-fA-F:.]+)?$
@@ -1937,6 +1938,10 @@ spec:
     - jsonPath: .status.conditions[?(@.type=="Ready")].reason
       name: Reason
       type: string
+    - jsonPath: .status.waiting.pod
+      name: Waiting
+      priority: 1
+      type: string
     - jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
@@ -2014,6 +2019,24 @@ spec:
               pod:
                 description: The pod that has the addresses now.
                 type: string
+              waiting:
+                description: A pod that can't get the addresses yet. Its Events say
+                  why.
+                properties:
+                  lastAttemptTime:
+                    description: The time of a recent attempt to attach it.
+                    format: date-time
+                    type: string
+                  node:
+                    description: The pod's node.
+                    type: string
+                  pod:
+                    description: The pod's name.
+                    type: string
+                  uid:
+                    description: The pod's uid.
+                    type: string
+                type: object
             type: object
         required:
         - spec
@@ -2062,6 +2085,10 @@ spec:
     - jsonPath: .status.conditions[?(@.type=="Ready")].reason
       name: Reason
       type: string
+    - jsonPath: .status.podsOutside
+      name: Outside
+      priority: 1
+      type: integer
     - jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
@@ -2283,6 +2310,11 @@ spec:
                 format: int64
                 type: integer
               observedGeneration:
+                format: int64
+                type: integer
+              podsOutside:
+                description: The running pods that would get the pool now, but have
+                  other addresses.
                 format: int64
                 type: integer
               subnets:

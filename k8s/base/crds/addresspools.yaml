@@ -44,7 +44,7 @@ spec:
               properties:
                 addresses:
                   type: array
-                  description: CIDRs, ranges (FIRST-LAST) and single addresses, IPv4 and IPv6. Network and broadcast addresses of these CIDRs and of the nodes' subnets are never assigned.
+                  description: CIDRs, ranges (FIRST-LAST) and single addresses, IPv4 and IPv6. Network and broadcast addresses of these CIDRs and of the nodes' subnets, and the addresses of the nodes' routers and control plane, are never assigned.
                   minItems: 1
                   maxItems: 64
                   items:

@@ -30,6 +30,7 @@ spec:
         - {name: Node, type: string, jsonPath: .status.node}
         - {name: Ready, type: string, jsonPath: '.status.conditions[?(@.type=="Ready")].status'}
         - {name: Reason, type: string, jsonPath: '.status.conditions[?(@.type=="Ready")].reason'}
+        - {name: Waiting, type: string, jsonPath: .status.waiting.pod, priority: 1}
         - {name: Age, type: date, jsonPath: .metadata.creationTimestamp}
       schema:
         openAPIV3Schema:
@@ -72,6 +73,14 @@ spec:
                 node:
                   type: string
                   description: That pod's node.
+                waiting:
+                  type: object
+                  description: A pod that can't get the addresses yet. Its Events say why.
+                  properties:
+                    pod: {type: string, description: The pod's name.}
+                    uid: {type: string, description: The pod's uid.}
+                    node: {type: string, description: The pod's node.}
+                    lastAttemptTime: {type: string, format: date-time, description: The time of a recent attempt to attach it.}
                 conditions:
                   type: array
                   description: The condition Ready. If it is False, its message names the cause and the remedy.

@@ -39,6 +39,13 @@ public sealed partial class ApiState
         }
     }
 
+    /// <summary>Removes a namespace, as the namespace controller does after it has deleted the contents.</summary>
+    public void RemoveNamespace(string name)
+    {
+        lock (_lock)
+            Remove(BuiltInKinds.Namespaces, new ObjectKey(null, name), Existing(BuiltInKinds.Namespaces, new ObjectKey(null, name)));
+    }
+
     private static void CheckPreconditions(ApiKind of, string name, JsonObject before, DeleteOptions options)
     {
         // This conflict alone names the kind instead of the resource.

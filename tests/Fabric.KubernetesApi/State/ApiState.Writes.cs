@@ -111,6 +111,9 @@ public sealed partial class ApiState
         ObjectRules.CheckReadable(kind, made, ApiStatusException.BadRequest);
         if (ns is not null && !_now[BuiltInKinds.Namespaces].ContainsKey(new ObjectKey(null, ns)))
             throw ApiStatusException.NotFound(BuiltInKinds.Namespaces, ns);
+        var definitionKey = new ObjectKey(null, $"{kind.Plural}.{kind.Group}");
+        if (kind.IsCustom && _now[BuiltInKinds.CustomResourceDefinitions].GetValueOrDefault(definitionKey) is { } definition && Meta.IsBeingDeleted(definition))
+            throw new ApiStatusException(403, "Forbidden", "create not allowed while custom resource definition is terminating");
         if (Meta.Name(made).Length == 0 && Meta.Text(made, "generateName") is { Length: > 0 } prefix)
             Meta.Set(made, "name", prefix + Suffix());
         if (ns is not null)

@@ -28,6 +28,8 @@ internal sealed record ClusterShape
 
     public required TimeSpan Quarantine { get; init; }
 
+    public ImmutableArray<Cidr> ServiceCidrs { get; init; } = [];
+
     public required TimeSpan? RemovalAfter { get; init; }
 
     /// <summary>Null: the upgrade never becomes final by itself.</summary>

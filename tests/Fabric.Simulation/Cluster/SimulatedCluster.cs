@@ -94,7 +94,7 @@ internal sealed class SimulatedCluster
             {
                 ClusterCidrs = Shape.ClusterCidrs, NodePrefixLength = ClusterShape.NodePrefixLength,
                 LeaseDuration = Shape.LeaseDuration, Quarantine = Shape.Quarantine, RemovalAfter = Shape.RemovalAfter,
-                FinalizeAfter = Shape.FinalizeAfter,
+                FinalizeAfter = Shape.FinalizeAfter, ServiceCidrs = Shape.ServiceCidrs,
                 Kubernetes = _kubernetes is null ? null : new KubernetesTarget(),
                 Services = _kubernetes is null ? ServiceScope.Off : ServiceScope.Pods,
             },

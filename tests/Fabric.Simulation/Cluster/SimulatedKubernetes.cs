@@ -33,6 +33,12 @@ internal sealed partial class SimulatedKubernetes
     /// <summary>Whether no request gets through.</summary>
     public bool IsDown { get; set; }
 
+    /// <summary>How much longer each of the agents' writes may take, as with an admission webhook.</summary>
+    public TimeSpan MaxWriteDelay { get; set; }
+
+    /// <summary>The objects, for the controllers and tools that a test plays.</summary>
+    public ApiState State => _state;
+
     /// <param name="hasAddresses">Whether the agent's release gives addresses to Services.</param>
     public void Connect(SimulatedProcess process, IServiceCollection services, bool hasAddresses)
     {
@@ -119,7 +125,8 @@ internal sealed partial class SimulatedKubernetes
     private async Task PassAsync(SimulatedProcess process, SeededRandom random, ApiRequest request, bool hadNoEffect, double lost,
         CancellationToken cancellationToken)
     {
-        await Task.Delay(random.UpTo(Slowest), process.Time, cancellationToken);
+        var isSlowWrite = hadNoEffect && request.Verb is "CREATE" or "PATCH" or "DELETE";
+        await Task.Delay(random.UpTo(isSlowWrite ? Slowest + MaxWriteDelay : Slowest), process.Time, cancellationToken);
         if (!IsDown && !(_isBroken && random.Chance(lost)))
             return;
         process.Note($"kubernetes: {request} {(hadNoEffect ? "does not get through" : "is not answered")}");

@@ -84,10 +84,10 @@ internal sealed class SimulatedNode : ICniExecutor
     }
 
     /// <summary>Like SIGTERM: the agent takes its leave.</summary>
-    public void Stop() => _ = Process.Run(() =>
+    public void Stop() => _ = Process.Run(async () =>
     {
+        await (Core?.PrepareStopAsync() ?? Task.CompletedTask);
         _stopping.Cancel();
-        return Task.CompletedTask;
     });
 
     /// <summary>A call by way of the CNI binary; null if the agent does not answer.</summary>
@@ -230,4 +230,10 @@ internal sealed class RunningCore(IServiceProvider services)
     public NetworkReconciler Networks => services.GetRequiredService<NetworkReconciler>();
 
     public CniService Cni { get; } = services.GetRequiredService<CniService>();
+
+    public GatewayReconciler Gateway { get; } = services.GetRequiredService<GatewayReconciler>();
+
+    public Func<AgentStatus> ReadStatus => services.GetRequiredService<NodeView>().Read;
+
+    public Func<Task> PrepareStopAsync { get; } = services.GetRequiredService<NodeCore>().PrepareStopAsync;
 }

@@ -29,6 +29,7 @@ spec:
         - {name: Free, type: integer, jsonPath: .status.free}
         - {name: Ready, type: string, jsonPath: '.status.conditions[?(@.type=="Ready")].status'}
         - {name: Reason, type: string, jsonPath: '.status.conditions[?(@.type=="Ready")].reason'}
+        - {name: Outside, type: integer, jsonPath: .status.podsOutside, priority: 1}
         - {name: Age, type: date, jsonPath: .metadata.creationTimestamp}
       schema:
         openAPIV3Schema:
@@ -160,6 +161,10 @@ spec:
                 free:
                   type: integer
                   description: The remaining blocks or addresses of that family.
+                  format: int64
+                podsOutside:
+                  type: integer
+                  description: The running pods that would get the pool now, but have other addresses.
                   format: int64
                 conditions:
                   type: array

@@ -31,10 +31,10 @@ public sealed class IpPoolsAgentFeature : AgentFeature
             return;
         services.AddSingleton<AllocationFollower>().AddSingleton<StreamFollower>(s => s.GetRequiredService<AllocationFollower>())
             .AddPart<PoolWatch>().AddPart<RouteRecorder>().AddPart<PoolReconciler>().AddPart<MissedPoolReporter>()
+            .AddPart<WaitingPodReporter>().AddPart<LocalServiceWatch>().AddSingleton<ClaimWaitAdvice>()
             .AddSingleton<LocalPools>().AddSingleton<PoolBlockManager>().AddSingleton<ClaimBinder>().AddSingleton<PoolSelector>()
             .AddSingleton<IPodAddressSource, PoolAddressSource>()
             .AddSingleton<IpPoolStatus>().AddStatus<IpPoolStatus>().AddSingleton<IMetricSource>(s => s.GetRequiredService<IpPoolStatus>())
-            .AddSingletonController((s, term) => s.Create<PoolController>(term))
-            .AddSingletonController((s, term) => s.Create<ClaimController>(term));
+            .AddSingletonController((s, term) => new IpPoolsController(term, s.Create<PoolController>(term), s.Create<ClaimController>(term)));
     }
 }

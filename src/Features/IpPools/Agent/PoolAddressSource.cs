@@ -12,8 +12,8 @@ namespace Fabric.IpPools.Agent;
 
 /// <summary>Gives a pod's first interface the addresses of its pool, or refuses the ADD. Lives on the event loop.</summary>
 internal sealed class PoolAddressSource(
-    PoolSelector selector, PoolWatch poolWatch, MissedPoolReporter missedPools, PoolBlockManager blockManager, ClaimBinder claims, LocalBlocks blocks,
-    NodeProjection projection, KubernetesLink kubernetes, TimeProvider time) : IPodAddressSource
+    PoolSelector selector, PoolWatch poolWatch, MissedPoolReporter missedPools, WaitingPodReporter waitingPods, PoolBlockManager blockManager,
+    ClaimBinder claims, LocalBlocks blocks, NodeProjection projection, KubernetesLink kubernetes, TimeProvider time) : IPodAddressSource
 {
     public const string AddressPending = "FabricAddressPending";
 
@@ -26,19 +26,34 @@ internal sealed class PoolAddressSource(
             return default;
         var summary = kubernetes.FindPod(pod);
         if (desired.Virtual is { } network)
-            return (null, PoolSelector.RequestsPool(summary)
+            return (null, summary is { RequestsPool: true }
                 ? Refuse(request, $"it requests both a PodIPPool and the virtual network {network.Network}: remove one annotation") : null);
         if (summary is not null && poolWatch.IsStarting)
             await poolWatch.Changed.UntilAsync(() => !poolWatch.IsStarting, s_firstListTimeout, time, cancellationToken);
-        if (!selector.HasPools && !PoolSelector.RequestsPool(summary))
-        {
-            missedPools.Check(pod, null);
+        // A claim may be created before its pool.
+        if (!selector.HasPools && summary is not ({ RequestsPool: true } or { UsesClaim: true }))
             return default;
-        }
         // A repeated ADD gets the same result, even if the pools have changed.
         if (projection.State.Ports.GetValueOrDefault(desired.Attachment)?.Request is { } first)
             return (new AddressGrant(first.Pools, first.RequestedAddresses, first.Mac), null);
         var selection = await selector.SelectAsync(pod, desired.RequestedAddresses, cancellationToken);
+        var (grant, error) = await GrantAsync(selection, request, desired, cancellationToken);
+        if (error is null)
+            waitingPods.OnGranted(pod);
+        else if (selection.ClaimKey is { } key)
+            waitingPods.OnRefused(pod, key);
+        return (grant, error);
+    }
+
+    public void OnAddCompleted(AttachmentId attachment)
+    {
+        claims.OnAddCompleted(attachment);
+        missedPools.Wake();
+    }
+
+    private async Task<(AddressGrant? Grant, CniError? Error)> GrantAsync(
+        PodSelection selection, CniRequest request, PortEvent.AttachmentRequested desired, CancellationToken cancellationToken)
+    {
         if (RefusalOf(selection, desired) is { } reason)
             return (null, Refuse(request, reason));
         var (grant, failure) = selection switch
@@ -48,14 +63,8 @@ internal sealed class PoolAddressSource(
             { Choice: PoolChoice.Chosen chosen } => await blockManager.GrantAsync(chosen.Pool, desired, cancellationToken),
             _ => await OverflowAsync(desired, cancellationToken),
         };
-        if (failure is not null)
-            return (null, Fail(request, failure));
-        if (!PoolSelector.RequestsPool(summary))
-            missedPools.Check(pod, (selection.Choice as PoolChoice.Chosen)?.Pool);
-        return (grant, null);
+        return failure is null ? (grant, null) : (null, Fail(request, failure));
     }
-
-    public void OnAddCompleted(AttachmentId attachment) => claims.OnAddCompleted(attachment);
 
     private static string? RefusalOf(PodSelection selection, PortEvent.AttachmentRequested attach) => selection.Choice switch
     {
@@ -89,8 +98,7 @@ internal sealed class PoolAddressSource(
     /// <summary>Replaces each of the node's own pools that is full with the first overflow pool that has a free address.</summary>
     private async Task<(AddressGrant? Grant, AskResult? Failure)> OverflowAsync(PortEvent.AttachmentRequested attach, CancellationToken cancellationToken)
     {
-        var candidates = PoolChoice.ByPriority(projection.State.IpPools.Pools)
-            .Where(pool => pool.Selection is { Overflow: true, AutoAssign: true } && selector.LabelsOf(attach.Pod!).Match(pool.Selection) == true).ToList();
+        var candidates = selector.OverflowPoolsOf(attach.Pod!).ToList();
         var pools = attach.Pools;
         foreach (var nodePool in candidates.Count == 0 ? [] : attach.Pools)
         {

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
 using Fabric.Cluster;
 using Fabric.Messages;
 
@@ -39,6 +40,7 @@ public abstract record IpPoolEvent : IEvent
         public override string Describe() => $"{Block} left quarantine";
     }
 
+    /// <summary>Also written when a claim gets another owner or IP family.</summary>
     /// <param name="Owner">Null if a user created the claim.</param>
     public sealed record ClaimReserved([property: Redact(Sensitive.PodKey)] string Claim, [property: Redact(Sensitive.Identifier)] string Pool,
         ImmutableArray<IpAddress> Addresses, ClaimOwner? Owner = null) : IpPoolEvent
@@ -64,4 +66,10 @@ public abstract record IpPoolEvent : IEvent
 
 /// <summary>The StatefulSet or Pod for which Fabric created a claim.</summary>
 public sealed record ClaimOwner([property: Redact(Sensitive.Identifier)] string ApiVersion, [property: Redact(Sensitive.Identifier)] string Kind,
-    [property: Redact(Sensitive.Pod)] string Name, [property: Redact(Sensitive.Uid)] string Uid);
+    [property: Redact(Sensitive.Pod)] string Name, [property: Redact(Sensitive.Uid)] string Uid)
+{
+    public const string PodKind = "Pod", StatefulSetKind = "StatefulSet";
+
+    [JsonIgnore]
+    public bool IsPod => Kind == PodKind;
+}

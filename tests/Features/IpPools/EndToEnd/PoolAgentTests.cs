@@ -1,4 +1,7 @@
+using System.Net;
+using System.Net.Sockets;
 using System.Text.RegularExpressions;
+using Fabric.IpPools.Agent;
 using Fabric.Lab;
 
 namespace Fabric.EndToEnd;
@@ -52,6 +55,46 @@ public sealed class PoolAgentTests(PoolLab lab) : IClassFixture<PoolLab>
         Assert.Matches("""fabric_ip_pool_allocations{pool="web",family="IPv4",state="used"} [12]""", string.Concat(lab.Nodes.Select(DomainLab.Metrics)));
         foreach (var node in lab.Nodes)
             (await FabricTool.RunAsync(node, "verify")).MustEndWith(0);
+    });
+
+    [SkippableTheory]
+    [InlineData("10.63.0.5", "10.63.0.0/24")]
+    [InlineData("fd00:63::5", "fd00:63::/64")]
+    [Trait("Shard", "native")]
+    [Trait("Tier", "release")]
+    public Task A_pool_is_rejected_if_the_nodes_are_connected_to_a_host_in_it(string host, string subnet) => lab.TestAsync(async () =>
+    {
+        var (name, server, sockets) = (host.Contains(':') ? "storage6" : "storage4", new IPEndPoint(IPAddress.Parse(host), 2_049), new List<Socket>());
+        try
+        {
+            // Either node may be the leader. The local route stands for a server behind a router.
+            foreach (var ns in lab.Nodes.Select(node => node.Lab.Namespace))
+            {
+                ns.Ip("route", "add", "local", host, "dev", "lo");
+                var (listener, client) = (Open(), Open());
+                sockets.AddRange([listener, client]);
+                listener.Bind(new IPEndPoint(server.AddressFamily == AddressFamily.InterNetwork ? IPAddress.Any : IPAddress.IPv6Any, server.Port));
+                listener.Listen();
+                await client.ConnectAsync(server);
+
+                Socket Open() => LabTraffic.Open(ns, server.AddressFamily, SocketType.Stream);
+            }
+
+            lab.Server.Apply($$"""
+                {apiVersion: fabric.cni.dev/v1alpha1, kind: PodIPPool, metadata: {name: {{name}} }, spec: {subnets: [{cidr: '{{subnet}}'}], autoAssign: false} }
+                """);
+
+            var message = "";
+            await LabWait.UntilAsync(async () =>
+                (message = (await lab.Api.GetAsync(PodIPPoolObject.Resource, null, name, default)).Status?.Conditions?[0].Message) is not null,
+                "the pool has a status", RackLab.Long);
+            Assert.Matches($"overlaps {host}, to which node node[12] is connected at TCP port 2049", message);
+        }
+        finally
+        {
+            await lab.Api.DeleteAsync(PodIPPoolObject.Resource, null, name, null, default);
+            sockets.ForEach(socket => socket.Dispose());
+        }
     });
 
     [SkippableFact]
@@ -126,6 +169,32 @@ public sealed class PoolAgentTests(PoolLab lab) : IClassFixture<PoolLab>
             await RackLab.AwaitAnswerAsync(web.Sandbox.Namespace, clusterIp, 80, $"db-4 {web.AddressOf(isV6)}");
             Assert.Matches(@"^db-4 (10\.244\.|fd00:10:244:).*[.:]2$", await LabTraffic.AskAsync(db.Sandbox.Namespace, clusterIp, 80, within: RackLab.Long));
         }
+    });
+
+    [SkippableTheory]
+    [InlineData(KubeProxyMode.Nftables)]
+    [InlineData(KubeProxyMode.IptablesNft)]
+    [Trait("Tier", "all")]
+    [Trait("Datapath", "both")]
+    public Task Kube_proxy_serves_a_pools_pod_at_a_node_port_with_the_policy_Local(KubeProxyMode mode) => lab.TestAsync(async () =>
+    {
+        Skip.If(LabKubeProxy.Missing(mode) is not null, LabKubeProxy.Missing(mode));
+        await using var web = await PoolPod.StartAsync(lab, lab.First, "web-5");
+        await using var db = await PoolPod.StartAsync(lab, lab.Second, "db-5");
+        lab.Server.Apply("""
+            {apiVersion: v1, kind: Service, metadata: {name: local, namespace: default},
+             spec: {type: NodePort, clusterIP: 10.96.0.45, clusterIPs: [10.96.0.45], externalTrafficPolicy: Local,
+                    ports: [{name: tcp, port: 80, nodePort: 30045}, {name: udp, protocol: UDP, port: 80, nodePort: 30045}]}}
+            """);
+        using var proxy = new LabKubeProxy(lab.First.Lab, mode);
+        var endpoint = new KubeProxyEndpoint(db.AddressOf(false), RackLab.ServerPort, lab.Second.Lab.Name);
+        var tcp = new KubeProxyService("default/local:tcp", "10.96.0.45", 80, endpoint) { NodePort = 30_045, IsExternalLocal = true };
+        proxy.Program([tcp, tcp with { Name = "default/local:udp", Protocol = "udp" }]);
+
+        var (node, answer) = ($"{lab.First.Lab.Address}", $"db-5 {web.AddressOf(false)}");
+        await RackLab.AwaitAnswerAsync(web.Sandbox.Namespace, node, 30_045, answer);
+        await LabWait.UntilAsync(async () => await LabTraffic.AskDatagramAsync(web.Sandbox.Namespace, node, 30_045, bytes: 4_300) == answer,
+            "the node port answers a large datagram", RackLab.Long);
     });
 
     private async Task AwaitOutputAsync(string pattern, params string[] command)

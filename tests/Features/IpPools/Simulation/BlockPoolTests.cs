@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using Fabric.Agent.Cluster;
 using Fabric.Cluster;
+using Fabric.Entities;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 using static Fabric.Simulation.PoolWorld;
@@ -139,6 +140,21 @@ public sealed class BlockPoolTests
     });
 
     [Fact]
+    public void A_pool_that_comes_after_its_pods_counts_them_until_they_are_recreated() => Play(world =>
+    {
+        Sandbox[] early = [world.Start("a", 0, "web"), world.Start("b", 2, "web"), world.Start("c", 2, "other")];
+        world.Pass(5);
+
+        world.PutPool("web", Subnets(1, 6));
+
+        world.AwaitStatus(Pools, "web", "; 2 selected pods on nodes node-00, node-02 have other addresses: recreate them");
+        world.AwaitEvent("FabricPoolIgnored", $"because it got {early[1].Addresses.Replace(" ", ", ", StringComparison.Ordinal)} before");
+        Array.ForEach(early[..2], world.Stop);
+        world.Start("a", 0, "web");
+        world.Await(() => $"{world.Find(Pools, "web")!["status"]!["podsOutside"]}" == "0", "no pod is outside");
+    });
+
+    [Fact]
     public void The_highest_priority_wins_and_an_invalid_spec_names_its_field() => Play(world =>
     {
         world.Kubernetes.Apply("{apiVersion: fabric.cni.dev/v1alpha1, kind: PodIPPool, metadata: {name: all}, spec: {subnets: [{cidr: 10.60.9.0/24}]}}");
@@ -168,10 +184,11 @@ public sealed class BlockPoolTests
         Assert.All(pods, pod => Assert.Contains(" 2001:db8:", pod.Addresses, StringComparison.Ordinal));
         Assert.True(pods[0].Machine.Agent.Core!.Readiness.Check().IsReady);
         world.AwaitReachable([.. pods, world.Start("far", 1, "web")]);
+        Assert.Equal([AddressPool.Id("fabric", isV6: false)], pods[0].Machine.Agent.Core!.ReadStatus().ExtensiblePools.AsEnumerable());
     });
 
     [Fact]
-    public void A_pool_that_shrinks_or_is_deleted_while_in_use_stays_in_effect() => Play(world =>
+    public void A_pool_that_shrinks_stays_in_effect_and_a_deleted_one_takes_no_new_pods() => Play(world =>
     {
         world.PutPool("web", Subnets(1, 6));
         var first = world.Start("a", 0, "web");
@@ -181,13 +198,14 @@ public sealed class BlockPoolTests
         world.PutPool("web", Subnets(1, 6));
         world.AwaitStatus(Pools, "web", "Available");
         world.Delete(Pools, "web");
-        world.AwaitStatus(Pools, "web", "InUse: the pool stays in effect, because it has blocks on node node-00");
+        world.AwaitStatus(Pools, "web", "InUse: the pool takes no new pods, and stays because it has blocks on node node-00");
 
         var second = world.Start("b", 1, "web");
-        Assert.StartsWith("10.60.1.", second.Addresses, StringComparison.Ordinal);
+        Assert.StartsWith("10.244.", second.Addresses, StringComparison.Ordinal);
+        world.AwaitEvent("FabricPoolIgnored", "PodIPPool web selects this pod, but is being deleted");
+        world.MustRefuse(world.Schedule("c", 1, "web", Annotation("ip-pool", "web")), 7, "is being deleted");
         world.AwaitReachable(first, second);
         world.Stop(first);
-        world.Stop(second);
         world.Await(() => world.Find(Pools, "web") is null
             && !world.Cluster.Machines.Any(machine => machine.Switch.Texts.Any(flow => flow.Contains("10.60.", StringComparison.Ordinal))), "nothing is left");
     });
@@ -221,7 +239,8 @@ public sealed class BlockPoolTests
         var world = new PoolWorld(run);
         world.PutPool("web", "{cidr: 10.60.1.0/31}");
         world.AwaitStatus(Pools, "web", "Invalid");
-        foreach (var (name, cidr) in new[] { ("v4", "10.244.0.0/24"), ("v6", "2001:db8::/64") })
+        DependencyTests.PutApiServer(world, "10.70.0.10");
+        foreach (var (name, cidr) in new[] { ("v4", "10.244.0.0/24"), ("v6", "2001:db8::/64"), ("api", "10.70.0.0/24") })
         {
             world.PutPool(name, $"{{cidr: '{cidr}'}}");
             world.AwaitStatus(Pools, name, "Overlaps");

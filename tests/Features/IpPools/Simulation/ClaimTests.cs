@@ -167,6 +167,103 @@ public sealed class ClaimTests
         world.AwaitStatus(Claims, "mail", "Reserved");
     });
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_pod_waits_for_a_claim_whose_pool_is_missing(bool hasOtherPool) => Seeds.Run(nameof(A_pod_waits_for_a_claim_whose_pool_is_missing), 3, run =>
+    {
+        var world = new PoolWorld(run);
+        if (hasOtherPool)
+            world.PutPool("web", Subnets(2, 6));
+        world.PutClaim("db-0", "pool: db, addresses: [10.60.1.5]");
+        var pod = world.Schedule("db-0", 0, "db", OfStatefulSet);
+        world.MustRefuse(pod, 11, "no PodIPPool db with spec.allocation Persistent is ready");
+        world.Await(() => $"{world.Find(Claims, "db-0")!["status"]!["waiting"]?["pod"]}" == "db-0", "the claim shows its waiting pod");
+
+        world.PutPool("db", Subnets(1, 3), "allocation: Persistent");
+
+        Assert.Equal("10.60.1.5 fd00:60:1::2", world.Add(pod).Addresses);
+        world.Await(() => world.Find(Claims, "db-0")!["status"]!["waiting"] is null, "no pod waits");
+    });
+
+    [Fact]
+    public void A_restored_pod_waits_for_its_claim_which_its_new_StatefulSet_adopts() => Play(world =>
+    {
+        world.Kubernetes.Apply("""
+            {apiVersion: v1, kind: Pod, metadata: {name: db-0, labels: {app: db, statefulset.kubernetes.io/pod-name: db-0}},
+             spec: {nodeName: node-00, containers: [{name: main, image: none}]}}
+            """);
+        var uid = $"{world.Kubernetes.List("", "v1", "pods").Single()["metadata"]!["uid"]}";
+        var pod = world.NewSandbox(world.Cluster.Runtimes[0], new("default", "db-0", uid));
+        world.MustRefuse(pod, 11, "as during a restore");
+        foreach (var (name, address) in new[] { ("db-0", "10.60.1.5"), ("db-1", "10.60.1.6") })
+        {
+            world.Kubernetes.Apply($$$"""
+                {apiVersion: fabric.cni.dev/v1alpha1, kind: PodIPClaim, spec: {pool: db, addresses: [{{{address}}}]},
+                 metadata: {name: {{{name}}}, annotations: {fabric.cni.dev/created-for: apps/v1/StatefulSet/db/old-uid}} }
+                """);
+        }
+        Assert.StartsWith("10.60.1.5 ", world.Add(pod).Addresses, StringComparison.Ordinal);
+        world.AwaitStatus(Claims, "db-1", "it has no owner until a pod of StatefulSet db uses a claim");
+        var client = world.Start("client", 1, "other");
+
+        world.Kubernetes.PutPod("db-0", "node-00", "db", OfStatefulSet);
+
+        world.Await(() =>
+        {
+            Assert.Null(world.WhyNotReachable(pod, client));
+            return $"{world.Find(Claims, "db-1")!["metadata"]!["ownerReferences"]?[0]?["uid"]}" == "db-uid";
+        }, "the claim of an ordinal without a pod is adopted too");
+    });
+
+    [Fact]
+    public void An_agent_unbinds_the_claims_of_stopped_pods_before_it_stops() => Play(world =>
+    {
+        var pods = Enumerable.Range(0, 5).Select(i => world.Start($"db-{i}", 0, "db", OfStatefulSet)).ToList();
+        // The kubelet has not reported them as ended yet.
+        pods[1..].ForEach(pod => world.Finish(pod.DelAsync));
+
+        pods[0].Machine.StaysDown = true;
+        pods[0].Machine.Agent.Stop();
+        world.Pass(20);
+
+        Assert.All(pods[1..], old => Assert.Equal(old.Addresses, world.Start(old.Pod.Name, 1, "db", OfStatefulSet).Addresses));
+        world.MustRefuse(world.Schedule("db-0", 1, "db", OfStatefulSet), 11, "that node's agent is not running. Start the node or its agent. Only if");
+    });
+
+    [Fact]
+    public void A_waiting_pod_gets_the_remedy_for_its_case_and_shows_in_the_claims_status() => Play(world =>
+    {
+        const string OfReplicaSet = "ownerReferences: [{apiVersion: apps/v1, kind: ReplicaSet, name: mail-2, uid: mail-uid, controller: true}]";
+        world.PutClaim("mail", "pool: db");
+        world.Start("a", 0, "db", Annotation("ip-claim", "mail"));
+        world.Start("db-0", 0, "db", OfStatefulSet);
+
+        world.MustRefuse(world.Schedule("db-0", 1, "db", OfStatefulSet), 11, "that pod is deleted, but its sandbox is not removed yet");
+        var next = world.Schedule("b", 1, "db", $"{Annotation("ip-claim", "mail")}, {OfReplicaSet}");
+        world.MustRefuse(next, 11, "give it one replica and the strategy Recreate");
+
+        world.AwaitStatus(Claims, "mail", "Bound: pod a on node node-00 has the addresses; pod b on node node-01 waits for them");
+        world.Stop(next);
+        world.Cluster.Machines[1].StaysDown = true;
+        world.Cluster.Machines[1].Agent.Crash();
+        world.Await(() => world.Kubernetes.List("fabric.cni.dev", "v1alpha1", Claims).All(c => c["status"]!["waiting"] is null), "the entries expire");
+    });
+
+    [Fact]
+    public void A_deleted_pool_serves_its_claims_and_no_others() => Play(world =>
+    {
+        var old = world.Start("db-0", 0, "db", OfStatefulSet);
+        world.AwaitStatus("podippools", "db", "1 of 5");
+        world.Delete("podippools", "db");
+        world.Stop(old);
+
+        Assert.Equal(old.Addresses, world.Start("db-0", 1, "db", OfStatefulSet).Addresses);
+        Assert.StartsWith("10.244.", world.Start("db-1", 1, "db", OfStatefulSet).Addresses, StringComparison.Ordinal);
+        world.PutClaim("late", "pool: db");
+        world.AwaitStatus(Claims, "late", "Pending: PodIPPool db is being deleted");
+    });
+
     private static void Play(Action<PoolWorld> scenario, [CallerMemberName] string test = "") => Seeds.Run(test, 3, run =>
     {
         // Removal by time is silence too.

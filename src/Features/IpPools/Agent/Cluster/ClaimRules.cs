@@ -10,8 +10,10 @@ internal static class ClaimRules
     /// <summary>The cluster's limit, because every node keeps all claims in memory, and has flows for each bound one.</summary>
     public const int MaxClaims = 50_000;
 
-    public static Decision Reserve(Allocations state, ImmutableArray<ClaimRequest> requests)
+    public static Decision.Accepted Reserve(Allocations state, ImmutableArray<ClaimRequest> requests)
     {
+        if (requests.IsEmpty)
+            return new Decision.Accepted([], new IpAllocator.Reply.Reserved([]));
         var (claimed, events, refused) = (ClaimedAddresses(state), new List<IEvent>(), new List<(string, Rejection)>());
         var fullPools = new Dictionary<string, Rejection>(StringComparer.Ordinal);
         foreach (var request in requests.Where(request => !state.Claims.ContainsKey(request.Claim)))
@@ -52,16 +54,36 @@ internal static class ClaimRules
         }
         if (claim.Binding is { } other && other.Node != bind.Node)
             return Decision.Reject(RejectionCode.AddressesStillInUse, $"PodIPClaim {key} is bound to pod {other.Pod} on node {other.Node.Node}");
-        if (claim.Binding?.Pod != bind.Pod && AddFamily(state, key) is { } extended)
-            (state, events) = (IpAllocator.AddClaim(state, extended), events.Add(extended));
+        var addresses = claim.Binding?.Pod == bind.Pod ? claim.Addresses : WithAllFamilies(state, claim);
+        var owner = NextOwner(claim.Owner, request.Owner);
+        if (addresses.Length > claim.Addresses.Length || owner != claim.Owner)
+        {
+            var changed = new IpPoolEvent.ClaimReserved(key, claim.Pool, addresses, owner);
+            (state, events) = (IpAllocator.AddClaim(state, changed), events.Add(changed));
+        }
         return new Decision.Accepted(
             events.Add(new IpPoolEvent.ClaimBound(key, bind.Node, bind.Pod, claim.Generation + 1)), new IpAllocator.Reply.Granted(BlocksOf(state, key)));
     }
 
-    public static Decision Unbind(Allocations state, IpAllocator.Command.Unbind unbind) =>
-        state.Claims.TryGetValue(unbind.Claim, out var claim) && claim.Binding?.Node == unbind.Node && claim.Generation == unbind.Generation
-            ? Decision.Accept(new IpPoolEvent.ClaimUnbound(unbind.Claim, unbind.Node, $"pod {claim.Binding.Pod} is gone"))
-            : Decision.Nothing;
+    public static IEnumerable<IEvent> Unbind(Allocations state, IpAllocator.Command.Unbind unbind) =>
+        from entry in unbind.Claims
+        let claim = state.Claims.GetValueOrDefault(entry.Claim)
+        where claim?.Binding?.Node == unbind.Node && claim.Generation == entry.Generation
+        select new IpPoolEvent.ClaimUnbound(entry.Claim, unbind.Node, $"pod {claim.Binding!.Pod} is gone");
+
+    public static IEnumerable<IEvent> SetOwner(Allocations state, OwnerChange change)
+    {
+        if (state.Claims.GetValueOrDefault(change.Claim) is not { } claim || claim.Owner != change.From || claim.Owner == change.To)
+            yield break;
+        yield return new IpPoolEvent.ClaimReserved(change.Claim, claim.Pool, claim.Addresses, change.To);
+        // In earlier releases, a reservation ends the binding.
+        if (claim.Binding is { } binding)
+            yield return new IpPoolEvent.ClaimBound(change.Claim, binding.Node, binding.Pod, claim.Generation);
+    }
+
+    /// <summary>The owner of a claim whose pod has that of <paramref name="ofPod"/>. A user's claim gets none, and a StatefulSet's stays one.</summary>
+    public static ClaimOwner? NextOwner(ClaimOwner? current, ClaimOwner? ofPod) =>
+        current is null || ofPod is null || ofPod.IsPod && !current.IsPod ? current : ofPod;
 
     public static bool Satisfies(IpClaim claim, ClaimRequest request) => claim.Pool == request.Pool && request.Addresses.All(claim.Addresses.Contains);
 
@@ -103,15 +125,12 @@ internal static class ClaimRules
         return (new IpPoolEvent.ClaimReserved(request.Claim, pool.Name, addresses.Sort(), request.Owner), null);
     }
 
-    /// <returns>Null unless the pool has gained an IP family since the claim was made, and has a free address of that family.</returns>
-    private static IpPoolEvent.ClaimReserved? AddFamily(Allocations state, string key)
-    {
-        var claim = state.Claims[key];
-        return claim.Addresses is [var only] && state.Pools[claim.Pool].Families().Contains(!only.IsV6)
+    /// <summary>Adds an address if the pool has gained an IP family since the claim was made, and has a free one of that family.</summary>
+    private static ImmutableArray<IpAddress> WithAllFamilies(Allocations state, IpClaim claim) =>
+        claim.Addresses is [var only] && state.Pools[claim.Pool].Families().Contains(!only.IsV6)
             && FindFree(state, state.Pools[claim.Pool], !only.IsV6, ClaimedAddresses(state)) is { } added
-            ? new IpPoolEvent.ClaimReserved(key, claim.Pool, claim.Addresses.Add(added).Sort(), claim.Owner)
-            : null;
-    }
+            ? claim.Addresses.Add(added).Sort()
+            : claim.Addresses;
 
     /// <summary>Describes the claim that has an address.</summary>
     /// <remarks>A claim in another namespace is not named, because the requester may have no access to that namespace.</remarks>

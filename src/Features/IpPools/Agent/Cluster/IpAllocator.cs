@@ -25,7 +25,8 @@ public sealed class IpAllocator : IReplicatedEntity<Allocations>
         }
 
         /// <param name="Used">The ranges that new subnets must not overlap, apart from other pools.</param>
-        public sealed record SetPool(IpPool Pool, IReadOnlyList<UsedRange> Used) : Command;
+        /// <param name="Claims">Requests that wait for the pool. They are granted in the same commit, before any pod can take their addresses.</param>
+        public sealed record SetPool(IpPool Pool, IReadOnlyList<UsedRange> Used, ImmutableArray<ClaimRequest> Claims) : Command;
 
         public sealed record RemovePool(string Pool) : Command;
 
@@ -44,10 +45,14 @@ public sealed class IpAllocator : IReplicatedEntity<Allocations>
         /// <param name="MayReserve">Whether a missing claim is created.</param>
         public sealed record Bind(ClaimRequest Request, NodeRef Node, PodRef Pod, bool MayReserve) : Command;
 
-        public sealed record Unbind(string Claim, NodeRef Node, long Generation) : Command;
+        /// <param name="Claims">Each with the generation of the binding to end.</param>
+        public sealed record Unbind(NodeRef Node, ImmutableArray<(string Claim, long Generation)> Claims) : Command;
 
-        /// <summary>Frees the addresses of the given claims. Bound claims are skipped.</summary>
-        public sealed record Release(ImmutableArray<string> Claims, string Reason) : Command;
+        /// <param name="Changes">At most half of <see cref="MaxEventsPerCommit"/>.</param>
+        public sealed record SetOwners(ImmutableArray<OwnerChange> Changes) : Command;
+
+        /// <summary>Frees the addresses of unbound claims. One that has changed since it was read is skipped, because a pod may have adopted it.</summary>
+        public sealed record Release(ImmutableArray<(string Key, IpClaim Claim)> Claims, string Reason) : Command;
 
         /// <summary>Unbinds the claims of a node whose pods are known to be gone.</summary>
         /// <param name="IsRemoved">Whether it loses its blocks too.</param>
@@ -80,7 +85,7 @@ public sealed class IpAllocator : IReplicatedEntity<Allocations>
 
     public Decision Decide(Allocations state, ICommand command, DateTimeOffset at) => command switch
     {
-        Command.SetPool set => PoolRules.Set(state, set.Pool, set.Used),
+        Command.SetPool set => SetPool(state, set),
         Command.RemovePool remove => PoolRules.Remove(state, remove.Pool),
         Command.AllocateBlock allocate => BlockRules.Allocate(state, allocate),
         Command.ReclaimBlock reclaim => BlockRules.Reclaim(state, reclaim),
@@ -89,9 +94,11 @@ public sealed class IpAllocator : IReplicatedEntity<Allocations>
             : Decision.Nothing,
         Command.Reserve reserve => ClaimRules.Reserve(state, reserve.Requests),
         Command.Bind bind => ClaimRules.Bind(state, bind),
-        Command.Unbind unbind => ClaimRules.Unbind(state, unbind),
-        Command.Release release => Accept(release.Claims.Where(key => state.Claims.GetValueOrDefault(key) is { Binding: null })
-            .Select(key => new IpPoolEvent.ClaimReleased(key, release.Reason))),
+        Command.Unbind unbind => Accept(ClaimRules.Unbind(state, unbind)),
+        Command.SetOwners set => Decision.Accept([.. set.Changes.SelectMany(change => ClaimRules.SetOwner(state, change))]),
+        Command.Release release => Accept(release.Claims
+            .Where(entry => entry.Claim.Binding is null && state.Claims.GetValueOrDefault(entry.Key) == entry.Claim)
+            .Select(entry => new IpPoolEvent.ClaimReleased(entry.Key, release.Reason))),
         Command.FreeNode free => Accept(Free(state, free, at)),
         Command.EndQuarantine end => Accept(
             end.Expired.Intersect(state.Quarantined).Select(block => new IpPoolEvent.QuarantineEnded(block.Key))),
@@ -134,11 +141,20 @@ public sealed class IpAllocator : IReplicatedEntity<Allocations>
 
     internal static Allocations AddClaim(Allocations state, IpPoolEvent.ClaimReserved reserved) => state with
     {
-        Claims = state.Claims.SetItem(reserved.Claim, new IpClaim(reserved.Pool, reserved.Addresses, reserved.Owner)),
+        // A claim that gets another owner or IP family stays bound.
+        Claims = state.Claims.SetItem(reserved.Claim, state.Claims.TryGetValue(reserved.Claim, out var existing)
+            ? existing with { Pool = reserved.Pool, Addresses = reserved.Addresses, Owner = reserved.Owner }
+            : new IpClaim(reserved.Pool, reserved.Addresses, reserved.Owner)),
         LastClaimed = state.LastClaimed.SetItems(
             from subnet in state.Pools.GetValueOrDefault(reserved.Pool)?.Subnets ?? []
             from address in reserved.Addresses.Where(subnet.Cidr.Contains)
             select KeyValuePair.Create(subnet.Cidr, address)),
+    };
+
+    private Decision SetPool(Allocations state, Command.SetPool set) => PoolRules.Set(state, set.Pool, set.Used) switch
+    {
+        Decision.Accepted { Events: [var poolSet] } => Decision.Accept([poolSet, .. ClaimRules.Reserve(Evolve(state, poolSet), set.Claims).Events]),
+        var other => other,
     };
 
     private static Allocations UpdateClaim(Allocations state, string key, Func<IpClaim, IpClaim> change) =>
@@ -157,3 +173,6 @@ public sealed class IpAllocator : IReplicatedEntity<Allocations>
 /// <param name="Claim">NAMESPACE/NAME.</param>
 /// <param name="Addresses">The required addresses. In the pool's other families, any will do.</param>
 public sealed record ClaimRequest(string Claim, string Pool, ImmutableArray<IpAddress> Addresses, ClaimOwner? Owner = null);
+
+/// <summary>Gives a claim another owner, if it still has the expected one.</summary>
+public sealed record OwnerChange(string Claim, ClaimOwner? From, ClaimOwner? To);

@@ -37,6 +37,22 @@ internal static class PoolRules
         return Decision.Accept(new IpPoolEvent.PoolSet(pool));
     }
 
+    /// <summary>Finds the pools that overlap a range which has appeared since they were accepted.</summary>
+    /// <returns>A description of one overlap, by the pool's name.</returns>
+    public static Dictionary<string, string> FindConflicts(Allocations state, IEnumerable<UsedRange> used)
+    {
+        var subnets = state.Pools.Values.SelectMany(pool => pool.Subnets, (pool, subnet) => (subnet.Cidr, pool.Name)).OrderBy(entry => entry.Cidr).ToList();
+        var (starts, conflicts) = (subnets.ConvertAll(entry => entry.Cidr.Network), new Dictionary<string, string>(StringComparer.Ordinal));
+        foreach (var other in used)
+        {
+            // The subnets are disjoint, so those that overlap a range end with the last one that begins in or before it.
+            var last = starts.BinarySearch(other.Range.Last) is var found && found < 0 ? ~found - 1 : found;
+            for (var i = last; i >= 0 && other.Range.Overlaps(subnets[i].Cidr); i--)
+                conflicts.TryAdd(subnets[i].Name, $"{subnets[i].Cidr} overlaps {other}");
+        }
+        return conflicts;
+    }
+
     public static Decision Remove(Allocations state, string name)
     {
         if (!state.Pools.TryGetValue(name, out var pool))

@@ -1,95 +1,133 @@
 using System.Collections.Immutable;
-using System.Runtime.CompilerServices;
-using System.Text.Json.Nodes;
 using Fabric.Actors;
 using Fabric.Agent.Kubernetes;
 using Fabric.Cluster;
 using Fabric.Kubernetes;
-using Fabric.Kubernetes.Pods;
 using Microsoft.Extensions.Logging;
 
 namespace Fabric.IpPools.Agent;
 
-/// <summary>Keeps the PodIPClaim objects and the cluster's claims in sync.</summary>
+/// <summary>Keeps the PodIPClaim objects and the cluster's claims in sync. Runs on the leader.</summary>
 /// <remarks>An object marked for deletion frees its addresses at once. A missing one does so after a delay: an etcd restore may have lost it.</remarks>
-internal sealed class ClaimController(LeaderTerm term, IKubernetesApi api, KnownNamespaces namespaces, ILogger<ClaimController> log) : ISingletonController
+internal sealed class ClaimController
 {
-    private readonly ClusterEntity<Allocations> _allocator = term.Entities.Get(IpAllocator.Stream);
-    private readonly Informer<PodIPClaimObject, ObservedClaim> _objects =
-        new(api, PodIPClaimObject.Resource, ObjectQuery.All, ObservedClaim.Of, term.Time, log) { IsOptional = true };
+    private readonly LeaderTerm _term;
+    private readonly KnownNamespaces _namespaces;
+    private readonly PoolWatch _pools;
+    private readonly ClusterEntity<Allocations> _allocator;
+    private readonly Informer<PodIPClaimObject, ObservedClaim> _objects;
+    private readonly DeletionCheck<PodIPClaimObject> _deletions;
+    private readonly QuarantineTimer<string, IpClaim> _missing;
+    private readonly QuarantineTimer<string, WaitingPod> _waiting;
+    private readonly ObjectWriter _writer;
+    private readonly ClaimPublisher _publisher;
+    private (object? State, long Changes) _reconciled;
 
-    private readonly QuarantineTimer<string, IpClaim> _missing = new(term.Time);
-    private readonly ObjectWriter _writer = new(api, term.Time, log);
-
-    /// <summary>The objects whose status is up to date, each with the claim that the status shows. A pass skips them until the claim changes.</summary>
-    private readonly ConditionalWeakTable<ObservedClaim, IpClaim> _inSync = [];
-
-    private (object? Objects, object? State, long Namespaces) _reconciled;
+    public ClaimController(
+        LeaderTerm term, IKubernetesApi api, KnownNamespaces namespaces, PoolWatch pools, KubernetesLink kubernetes, ILogger<ClaimController> log)
+    {
+        (_term, _namespaces, _pools, _allocator) = (term, namespaces, pools, term.Entities.Get(IpAllocator.Stream));
+        (_missing, _waiting, _writer) = (new(term.Time), new(term.Time), new(api, term.Time, log));
+        _publisher = new ClaimPublisher(_writer, kubernetes);
+        _deletions = new(api, PodIPClaimObject.Resource, ObjectWriter.Finalizer, term.Time, log);
+        _objects = new(api, PodIPClaimObject.Resource, ObjectQuery.All, ObservedClaim.Of, term.Time, log)
+        {
+            IsOptional = true,
+            OnChanged = (key, observed) =>
+            {
+                if (observed is null)
+                    _writer.OnDeleted(PodIPClaimObject.Resource, key);
+            },
+        };
+    }
 
     private Allocations State => _allocator.State;
 
+    private ChangeSignal[] Inputs => [_objects.Changed, _deletions.Changed, _namespaces.Changed, _pools.Changed];
+
     public Task WatchAsync(CancellationToken cancellationToken) => TaskGroup.RunAsync(token =>
     [
-        _objects.RunAsync(token), _writer.RunAsync(token), _objects.Changed.ForwardAsync(term.Changed, token),
-        namespaces.Changed.ForwardAsync(term.Changed, token),
+        _objects.RunAsync(token), _writer.RunAsync(token), _deletions.RunAsync(_objects, observed => observed.Object, token),
+        .. Inputs.Select(signal => signal.ForwardAsync(_term.Changed, token)),
     ], cancellationToken);
+
+    /// <summary>The requests for specific addresses of a pool that is about to take effect.</summary>
+    /// <returns>Null while they are unknown.</returns>
+    public ImmutableArray<ClaimRequest>? WaitingFor(IpPool pool)
+    {
+        var waiting = _objects.Objects.Values.Where(observed => observed.Request.Pool == pool.Name && NeedsAddresses(observed)).ToList();
+        if (_objects is { HasSynced: false, Fault: null } || waiting.Count > 0 && !_namespaces.IsCacheSynced)
+            return null;
+        return
+        [
+            .. waiting.Where(observed => Permits(pool, observed)).Select(observed => observed.RequestWithStatusAddresses)
+                .Where(request => !request.Addresses.IsEmpty).Take(IpAllocator.MaxEventsPerCommit - 1),
+        ];
+    }
 
     public async Task<TimeSpan?> ReconcileAsync(CancellationToken cancellationToken)
     {
-        var (objects, before, labels) = (_objects.Objects, State, namespaces.Changed.Count);
-        var isUnchanged = ReferenceEquals(_reconciled.Objects, objects) && ReferenceEquals(_reconciled.State, State) && _reconciled.Namespaces == labels;
+        if (_objects.IsKindMissing && !State.Claims.IsEmpty)
+            _term.ReportFault($"the CustomResourceDefinition {PodIPClaimObject.Resource} is missing: apply it again. The claims keep their addresses");
+        var (objects, before, changes) = (_objects.Objects, State, Inputs.Sum(signal => signal.Count));
+        var isUnchanged = ReferenceEquals(_reconciled.State, State) && _reconciled.Changes == changes;
         if (isUnchanged || _objects is not { HasSynced: true, Fault: null })
             return null;
         var present = objects.Values.Select(observed => observed.Key).ToHashSet(StringComparer.Ordinal);
         var missing = State.Claims.Where(claim => !present.Contains(claim.Key)).ToList();
-        var (expired, next) = _missing.Update(missing.Where(claim => claim.Value.Binding is null).ToImmutableSortedDictionary(), term.Settings.Quarantine);
-        var changed = objects.Values.Where(observed => !_inSync.TryGetValue(observed, out var published) || published != Find(observed)).ToList();
+        // Without the definition, users can't apply their claims again.
+        var (expired, nextExpiry) = _missing.Update(
+            missing.Where(claim => claim.Value.Binding is null && !_objects.IsKindMissing).ToImmutableSortedDictionary(), _term.Settings.Quarantine);
+        var changed = objects.Values.Where(observed => !_publisher.IsInSync(observed, Find(observed)) && !_deletions.IsUncertain(observed.Object)).ToList();
         var refusals = new Dictionary<string, string>(StringComparer.Ordinal);
-        var retry = await ReleaseAsync(changed.Where(observed => observed.IsDeleting).Select(observed => observed.Key), "it was deleted", cancellationToken)
-            ?? await ReleaseAsync(missing.Where(claim => IsObsolete(claim.Value)).Select(claim => claim.Key), "its pod is gone", cancellationToken)
+        var retry = await SetOwnersAsync(changed, cancellationToken)
+            ?? await ReleaseAsync(KeysOf(changed, (observed, _) => observed.IsDeleting), "it was deleted", cancellationToken)
+            ?? await ReleaseAsync(KeysOf(changed, (observed, claim) => observed.Replaces(claim)), "a new object asks for others", cancellationToken)
+            ?? await ReleaseAsync(State.Claims.Where(c => ClaimOwnership.IsObsolete(c.Value)).Select(c => c.Key), "its pod is gone", cancellationToken)
             ?? await ReleaseAsync(expired.Keys, "its object is gone", cancellationToken)
             ?? await ReserveAsync(changed, refusals, cancellationToken);
         if (retry is not null)
             return retry;
-        foreach (var (key, claim) in missing.Where(claim => claim.Value.Owner is not null && State.Claims.ContainsKey(claim.Key)))
-            _writer.Create(PodIPClaimObject.Resource, ObjectOf(key, claim));
-        changed.ForEach(observed => Publish(observed, refusals.GetValueOrDefault(observed.Key)));
-        _writer.Commit();
-        _reconciled = (next is null ? objects : null, before, labels);
+        var next = LeaderTerm.MinDelay(nextExpiry, Publish(changed, missing.Select(claim => claim.Key), refusals));
+        _reconciled = (next is null ? before : null, changes);
         // Run again at once if the state has changed: a command may have loaded other nodes' events, and a release may allow a pool's removal.
         return ReferenceEquals(before, State) ? next : TimeSpan.Zero;
     }
 
-    /// <summary>A claim that Fabric made for a single pod ends with that pod's sandbox, so that finished Jobs keep no addresses.</summary>
-    private static bool IsObsolete(IpClaim claim) => claim is { Binding: null, Owner.Kind: "Pod" };
-
-    /// <summary>Builds a claim's PodIPClaim object. The spec has the addresses, because backups often omit the status.</summary>
-    private static PodIPClaimObject ObjectOf(string key, IpClaim claim)
-    {
-        var ((ns, name), owner) = (ObservedClaim.ParseKey(key), claim.Owner!);
-        return new PodIPClaimObject(
-            new ObjectMeta(name, ns, OwnerReferences: [new(owner.ApiVersion, owner.Kind, owner.Name, owner.Uid)], Finalizers: [ObjectWriter.Finalizer]),
-            new PodIPClaimSpec(claim.Pool, [.. claim.Addresses.Select(address => $"{address}")]));
-    }
-
-    private static ReadyCondition ConditionOf(ObservedClaim observed, IpClaim claim)
-    {
-        if (observed.IsDeleting)
-            return ReadyCondition.False(ReadyCondition.InUse, $"the claim is deleted when its pod {claim.Binding?.Pod.Name} is gone");
-        if (observed.Fault is not null || !ClaimRules.Satisfies(claim, observed.Request))
-            return ReadyCondition.False(ReadyCondition.Immutable, $"the claim keeps its addresses of PodIPPool {claim.Pool}: restore the spec, or recreate the claim");
-        return claim.Binding is { } binding
-            ? new ReadyCondition(true, "Bound", $"pod {binding.Pod.Name} on node {binding.Node.Node} has the addresses")
-            : new ReadyCondition(true, "Reserved", "the addresses are reserved, and no pod has them");
-    }
-
     private IpClaim? Find(ObservedClaim observed) => State.Claims.GetValueOrDefault(observed.Key);
+
+    private bool NeedsAddresses(ObservedClaim observed) =>
+        observed is { IsDeleting: false, Fault: null } && Find(observed) is null && !ClaimOwnership.IsStale(observed, null);
+
+    /// <summary>The claims that meet a condition together with their own object.</summary>
+    private IEnumerable<string> KeysOf(List<ObservedClaim> objects, Func<ObservedClaim, IpClaim, bool> condition) =>
+        objects.Where(observed => Find(observed) is { } claim && !ClaimOwnership.IsStale(observed, claim) && condition(observed, claim))
+            .Select(observed => observed.Key);
+
+    private async Task<TimeSpan?> SetOwnersAsync(List<ObservedClaim> changed, CancellationToken cancellationToken)
+    {
+        var statefulSets = new Lazy<ILookup<(string, string), ClaimOwner>>(() => ClaimOwnership.StatefulSetsOf(_objects.Objects.Values));
+        var changes = new List<OwnerChange>();
+        foreach (var observed in changed.Where(observed => !observed.IsDeleting))
+        {
+            if (Find(observed) is { } claim && !ClaimOwnership.IsStale(observed, claim) && !observed.Replaces(claim)
+                && ClaimOwnership.OwnerOf(observed, claim, (ns, name) => statefulSets.Value[(ns, name)].FirstOrDefault()) is var owner && owner != claim.Owner)
+                changes.Add(new OwnerChange(observed.Key, claim.Owner, owner));
+        }
+        foreach (var batch in changes.Chunk(IpAllocator.MaxEventsPerCommit / 2))
+        {
+            if (_term.RetryIfFailed(await _allocator.AskAsync(new IpAllocator.Command.SetOwners([.. batch]), cancellationToken)) is { } retry)
+                return retry;
+        }
+        return null;
+    }
 
     private async Task<TimeSpan?> ReleaseAsync(IEnumerable<string> keys, string reason, CancellationToken cancellationToken)
     {
-        foreach (var unbound in keys.Where(key => State.Claims.GetValueOrDefault(key) is { Binding: null }).Chunk(IpAllocator.MaxEventsPerCommit))
+        var unbound = keys.Select(key => (Key: key, Claim: State.Claims.GetValueOrDefault(key)!)).Where(entry => entry.Claim is { Binding: null }).ToList();
+        foreach (var batch in unbound.Chunk(IpAllocator.MaxEventsPerCommit))
         {
-            if (term.RetryIfFailed(await _allocator.AskAsync(new IpAllocator.Command.Release([.. unbound], reason), cancellationToken)) is { } retry)
+            if (_term.RetryIfFailed(await _allocator.AskAsync(new IpAllocator.Command.Release([.. batch], reason), cancellationToken)) is { } retry)
                 return retry;
         }
         return null;
@@ -98,10 +136,13 @@ internal sealed class ClaimController(LeaderTerm term, IKubernetesApi api, Known
     private async Task<TimeSpan?> ReserveAsync(List<ObservedClaim> changed, Dictionary<string, string> refusals, CancellationToken cancellationToken)
     {
         var requests = new List<ClaimRequest>();
-        foreach (var observed in changed.Where(observed => observed is { IsDeleting: false, Fault: null } && Find(observed) is null))
+        foreach (var observed in changed.Where(NeedsAddresses))
         {
-            if (CheckNamespace(observed) is { } refusal)
-                refusals[observed.Key] = refusal;
+            var ns = observed.Object.Metadata.Namespace;
+            if (State.Pools.GetValueOrDefault(observed.Request.Pool) is { } pool && !Permits(pool, observed))
+                refusals[observed.Key] = $"the namespaceSelector of PodIPPool {pool.Name} does not select the namespace {ns}: name another pool";
+            else if (_pools.Find(observed.Request.Pool) is { IsDeleting: true })
+                refusals[observed.Key] = $"PodIPPool {observed.Request.Pool} is being deleted: name another pool";
             // A request for a specific address does not wait for the finalizer, because a claim for any address could take it meanwhile.
             else if (ObjectWriter.HasFinalizer(observed.Object) || !observed.Request.Addresses.IsEmpty)
                 requests.Add(observed.RequestWithStatusAddresses);
@@ -110,7 +151,7 @@ internal sealed class ClaimController(LeaderTerm term, IKubernetesApi api, Known
         {
             var result = await _allocator.AskAsync(new IpAllocator.Command.Reserve([.. batch]), cancellationToken);
             if (result is not AskResult.Replied { Reply: IpAllocator.Reply.Reserved reserved })
-                return term.ReportAndRequeue(result);
+                return _term.ReportAndRequeue(result);
             foreach (var (key, reason) in reserved.Refused)
                 refusals[key] = reason.Message;
         }
@@ -118,43 +159,22 @@ internal sealed class ClaimController(LeaderTerm term, IKubernetesApi api, Known
     }
 
     /// <summary>Enforces the pool's namespaceSelector, so that one namespace can't exhaust another's pool.</summary>
-    private string? CheckNamespace(ObservedClaim observed)
-    {
-        var ns = observed.Object.Metadata.Namespace!;
-        return State.Pools.GetValueOrDefault(observed.Request.Pool) is not { Selection.Namespaces: [_, ..] selector } pool
-            || namespaces.LabelsOf(ns) is { } labels && SelectorText.ReadLabels(selector).Matches(labels)
-            ? null
-            : $"the namespaceSelector of PodIPPool {pool.Name} does not select the namespace {ns}: name another pool";
-    }
+    private bool Permits(IpPool pool, ObservedClaim observed) =>
+        PoolSelectorLabels.Matches(pool.Selection.Namespaces, _namespaces.LabelsOf(observed.Object.Metadata.Namespace!)) == true;
 
-    private void Publish(ObservedClaim observed, string? refusal)
+    /// <returns>When the next entry of a waiting pod expires.</returns>
+    private TimeSpan? Publish(List<ObservedClaim> changed, IEnumerable<string> missing, Dictionary<string, string> refusals)
     {
-        var (o, claim) = (observed.Object, Find(observed));
-        if (observed.IsDeleting ? claim is null : !ObjectWriter.HasFinalizer(o))
-            _writer.SetFinalizer(PodIPClaimObject.Resource, o, isSet: !observed.IsDeleting);
-        else if (claim is not null && IsObsolete(claim))
-            _writer.Delete(PodIPClaimObject.Resource, o);
-        else if (claim is not null)
-            SetStatus(observed, claim, ConditionOf(observed, claim));
-        else if ((observed.Fault ?? refusal) is { } message)
-            SetStatus(observed, null, ReadyCondition.False(observed.Fault is null ? ReadyCondition.Pending : ReadyCondition.Invalid, message));
-    }
-
-    private void SetStatus(ObservedClaim observed, IpClaim? claim, ReadyCondition ready)
-    {
-        var (o, old) = (observed.Object, observed.Object.Status ?? new PodIPClaimStatus());
-        // A restored claim that waits for its pool keeps the record of its addresses.
-        var addresses = claim is null ? old.Addresses ?? [] : [.. claim.Addresses.Select(address => $"{address}")];
-        var (mac, pod, node) = (claim is null ? null : $"{IpClaim.MacOf(observed.Key)}", claim?.Binding?.Pod.Name, claim?.Binding?.Node.Node.Value);
-        if ((old.ObservedGeneration, old.Mac, old.Pod, old.Node, ReadyCondition.Find(old.Conditions)) != (o.Metadata.Generation, mac, pod, node, ready)
-            || !addresses.SequenceEqual(old.Addresses ?? []))
+        foreach (var key in _objects.IsKindMissing ? [] : missing)
         {
-            _writer.SetStatus(PodIPClaimObject.Resource, o, old.Conditions, ready,
-                new JsonObject { ["addresses"] = new JsonArray([.. addresses.Select(text => JsonValue.Create(text))]), ["mac"] = mac, ["pod"] = pod, ["node"] = node });
+            if (State.Claims.GetValueOrDefault(key) is { Owner: not null } claim)
+                _publisher.Create(key, claim);
         }
-        else if (claim is not null)
-        {
-            _inSync.AddOrUpdate(observed, claim);
-        }
+        var waiting = changed.Where(observed => observed.Object.Status?.Waiting is not null);
+        var (expired, next) = _waiting.Update(
+            waiting.ToImmutableSortedDictionary(observed => observed.Key, observed => observed.Object.Status!.Waiting!), WaitingPodReporter.Lifetime);
+        changed.ForEach(observed => _publisher.Update(observed, Find(observed), refusals.GetValueOrDefault(observed.Key), expired.ContainsKey(observed.Key)));
+        _writer.Commit();
+        return next;
     }
 }

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Text.Json.Nodes;
 using Fabric.Actors;
 using Fabric.Cluster;
 using Fabric.Kubernetes;
@@ -9,27 +8,36 @@ using Microsoft.Extensions.Logging;
 namespace Fabric.IpPools.Agent;
 
 /// <summary>Applies the PodIPPool objects, and releases the address blocks and PodIPClaims of removed nodes. Runs on the leader.</summary>
-internal sealed class PoolController(LeaderTerm term, PoolWatch poolWatch, IKubernetesApi api, ILogger<PoolController> log) : ISingletonController, IRangeOwner
+internal sealed class PoolController(LeaderTerm term, PoolWatch poolWatch, IKubernetesApi api, ILogger<PoolController> log)
 {
+    private static readonly TimeSpan s_contactedLifetime = TimeSpan.FromSeconds(10);
+
     private readonly ClusterEntity<Allocations> _allocator = term.Entities.Get(IpAllocator.Stream);
     private readonly QuarantineTimer<Cidr, BlockRelease> _quarantine = new(term.Time);
+    private readonly DeletionCheck<PodIPPoolObject> _deletions = new(api, PodIPPoolObject.Resource, ObjectWriter.Finalizer, term.Time, log);
     private readonly ObjectWriter _writer = new(api, term.Time, log);
+    private (ImmutableArray<UsedRange> Hosts, long ReadAt)? _contacted;
 
-    public ClusterEntity Entity => _allocator;
-
-    public IEnumerable<UsedRange> Ranges => PoolRules.RangesOf(State.Pools.Values);
+    /// <summary>Returns the claims that wait for a pool; null while they are unknown.</summary>
+    public delegate ImmutableArray<ClaimRequest>? WaitingClaims(IpPool pool);
 
     private Allocations State => _allocator.State;
 
-    public Task WatchAsync(CancellationToken cancellationToken) =>
-        TaskGroup.RunAsync(token => [poolWatch.Changed.ForwardAsync(term.Changed, token), _writer.RunAsync(token)], cancellationToken);
+    public Task WatchAsync(CancellationToken cancellationToken) => TaskGroup.RunAsync(token =>
+    [
+        poolWatch.Changed.ForwardAsync(term.Changed, token), _writer.RunAsync(token),
+        poolWatch.CheckDeletionsAsync(_deletions, token), _deletions.Changed.ForwardAsync(term.Changed, token),
+    ], cancellationToken);
 
-    public async Task<TimeSpan?> ReconcileAsync(CancellationToken cancellationToken)
+    /// <param name="self">The owner of the pools' ranges.</param>
+    public async Task<TimeSpan?> ReconcileAsync(IRangeOwner self, WaitingClaims waitingFor, CancellationToken cancellationToken)
     {
         if (State.Pools.IsEmpty && poolWatch.Objects.IsEmpty)
             return null;
         var next = await FreeNodesAsync(cancellationToken) ?? await EndQuarantinesAsync(cancellationToken);
-        return poolWatch.IsCurrent ? LeaderTerm.MinDelay(next, await RemovePoolsAsync(cancellationToken) ?? await SetPoolsAsync(cancellationToken)) : next;
+        if (!poolWatch.IsCurrent)
+            return next;
+        return LeaderTerm.MinDelay(next, await RemovePoolsAsync(cancellationToken) ?? await SetPoolsAsync(self, waitingFor, cancellationToken));
     }
 
     /// <summary>Releases the allocations of removed nodes, and unbinds the claims of out-of-service nodes.</summary>
@@ -62,7 +70,7 @@ internal sealed class PoolController(LeaderTerm term, PoolWatch poolWatch, IKube
 
     private async Task<TimeSpan?> RemovePoolsAsync(CancellationToken cancellationToken)
     {
-        foreach (var pool in State.Pools.Values.Where(pool => poolWatch.Find(pool.Name) is not { IsDeleting: false }))
+        foreach (var pool in State.Pools.Values.Where(pool => poolWatch.Find(pool.Name) is not { } observed || _deletions.IsDeleted(observed.Object)))
         {
             var use = PoolRules.DescribeUse(State, pool);
             if (use is null && await AskAsync(new IpAllocator.Command.RemovePool(pool.Name), cancellationToken) is { } retry)
@@ -74,39 +82,59 @@ internal sealed class PoolController(LeaderTerm term, PoolWatch poolWatch, IKube
         return null;
     }
 
-    private async Task<TimeSpan?> SetPoolsAsync(CancellationToken cancellationToken)
+    private async Task<TimeSpan?> SetPoolsAsync(IRangeOwner self, WaitingClaims waitingFor, CancellationToken cancellationToken)
     {
+        if (await UsedRanges.ReadAsync(term, self, cancellationToken) is not { } used)
+            return LeaderTerm.RetryAfter;
+        used.AddRange(UsedRanges.EssentialAddresses(term.Settings.Dependencies));
+        // A pool must not overlap the nodes' own subnets, or the nodes would no longer reach the hosts there.
+        used.AddRange(term.Interfaces.Subnets.Select(subnet => UsedRange.Of(subnet, "a subnet of the nodes")));
         var refusals = new List<(ObservedPool Object, ReadyCondition? Refusal)>();
         // Of two new pools that overlap, the older one wins.
-        foreach (var observed in poolWatch.Objects.Values.OrderBy(pool => pool.Object.Metadata.CreationTimestamp))
+        var objects = poolWatch.Objects.Values.Where(o => !_deletions.IsUncertain(o.Object)).OrderBy(o => o.Object.Metadata.CreationTimestamp).ToList();
+        foreach (var observed in objects)
         {
             var refusal = Validate(observed);
             var canApply = observed.IsDeleting ? State.Pools.ContainsKey(observed.Name) : ObjectWriter.HasFinalizer(observed.Object);
             if (refusal is null && canApply && observed.Pool != State.Pools.GetValueOrDefault(observed.Name))
             {
-                var result = await SetAsync(observed, cancellationToken);
+                if (waitingFor(observed.Pool!) is not { } claims)
+                    return LeaderTerm.RetryAfter;
+                var result = await SetAsync(observed, await WithContactedAsync(observed, used, cancellationToken), claims, cancellationToken);
                 if (result is AskResult.Unavailable)
                     return term.ReportAndRequeue(result);
                 refusal = result is AskResult.Rejected rejected ? ReadyCondition.FromPoolRejection(rejected.Reason) : null;
             }
-            else if (refusal?.Reason == ReadyCondition.UpgradePending)
+            // Finalizing an upgrade can't be undone. So ask the operator for it only if the pool would be accepted afterwards.
+            else if (refusal?.Reason == ReadyCondition.UpgradePending
+                && PoolRules.Set(State, observed.Pool!, await WithContactedAsync(observed, used, cancellationToken)) is Decision.Rejected rejected)
             {
-                // Finalizing an upgrade can't be undone. So ask the operator for it only if the pool would be accepted afterwards.
-                if (await ReadUsedRangesAsync(cancellationToken) is not { } used)
-                    return term.ReportAndRequeue(RangesUnknown(observed));
-                if (PoolRules.Set(State, observed.Pool!, used) is Decision.Rejected rejected)
-                    refusal = ReadyCondition.FromPoolRejection(rejected.Reason);
+                refusal = ReadyCondition.FromPoolRejection(rejected.Reason);
             }
             refusals.Add((observed, refusal));
         }
-        var usage = PoolUsage.CreateLookup(State);
-        refusals.ForEach(entry => Publish(entry.Object, entry.Refusal, usage));
+        var publisher = new PoolPublisher(_writer, State, PoolRules.FindConflicts(State, used), term.Counters);
+        refusals.ForEach(entry => publisher.Publish(entry.Object, entry.Refusal));
         _writer.Commit();
-        if (!refusals.Exists(entry => entry.Refusal?.Reason == ReadyCondition.UpgradePending))
-            return null;
+        // A connection that made a subnet overlap ends without any notification.
+        if (!refusals.Exists(entry => entry is { Refusal.Reason: ReadyCondition.UpgradePending, Object.IsDeleting: false }))
+            return refusals.Exists(entry => entry.Refusal?.Reason == ReadyCondition.Overlaps) ? LeaderTerm.SlowRetryAfter : null;
         // A pool waits for the newest event format. On a newly installed cluster, this makes the leader enable it without the usual delay.
         term.NeedsNewestFormat = true;
         return LeaderTerm.RetryAfter;
+    }
+
+    /// <summary>Adds the hosts that this node is in contact with, if a pool has a new subnet that nothing else speaks against.</summary>
+    private async Task<List<UsedRange>> WithContactedAsync(ObservedPool observed, List<UsedRange> used, CancellationToken cancellationToken)
+    {
+        var pool = observed.Pool!;
+        var hasNewSubnet = pool.Subnets.Except(State.Pools.GetValueOrDefault(pool.Name)?.Subnets ?? []).Any();
+        if (!hasNewSubnet || term.Settings.Dependencies is not { } dependencies || PoolRules.Set(State, pool, used) is not Decision.Accepted)
+            return used;
+        // A spec that was refused comes up again in every pass.
+        if (observed.Ready is null || _contacted is not { } cached || term.Time.GetElapsedTime(cached.ReadAt) >= s_contactedLifetime)
+            _contacted = cached = (await dependencies.ReadContactedAsync(cancellationToken), term.Time.GetTimestamp());
+        return [.. used, .. cached.Hosts];
     }
 
     private ReadyCondition? Validate(ObservedPool observed)
@@ -120,55 +148,11 @@ internal sealed class PoolController(LeaderTerm term, PoolWatch poolWatch, IKube
             : ReadyCondition.False(ReadyCondition.UpgradePending, "pools need the cluster's upgrade to be final: run kubectl fabric upgrade finalize");
     }
 
-    private async Task<AskResult> SetAsync(ObservedPool observed, CancellationToken cancellationToken)
+    private Task<AskResult> SetAsync(ObservedPool observed, List<UsedRange> used, ImmutableArray<ClaimRequest> claims, CancellationToken cancellationToken)
     {
-        if (await ReadUsedRangesAsync(cancellationToken) is not { } used)
-            return RangesUnknown(observed);
         var meta = observed.Object.Metadata;
-        return await _allocator.AskAsync(new IpAllocator.Command.SetPool(observed.Pool!, used), cancellationToken,
+        return _allocator.AskAsync(new IpAllocator.Command.SetPool(observed.Pool!, used, claims), cancellationToken,
             new ObjectRef(PodIPPoolObject.Resource.Kind, "", observed.Name, meta.Uid!, meta.ResourceVersion!));
-    }
-
-    private async Task<List<UsedRange>?> ReadUsedRangesAsync(CancellationToken cancellationToken)
-    {
-        var used = await UsedRanges.ReadAsync(term, this, cancellationToken);
-        // A pool must not overlap the nodes' own subnets, or the nodes would no longer reach the hosts there.
-        used?.AddRange(term.Interfaces.Subnets.Select(subnet => UsedRange.Of(subnet, "a subnet of the nodes")));
-        return used;
-    }
-
-    private static AskResult.Unavailable RangesUnknown(ObservedPool observed) =>
-        new($"PodIPPool {observed.Name} can't be compared with the cluster's other ranges yet");
-
-    private void Publish(ObservedPool observed, ReadyCondition? refusal, Func<IpPool, ImmutableArray<PoolUsage>> usageOf)
-    {
-        var (o, pool) = (observed.Object, State.Pools.GetValueOrDefault(observed.Name));
-        if (observed.IsDeleting ? pool is null : !ObjectWriter.HasFinalizer(o))
-        {
-            _writer.SetFinalizer(PodIPPoolObject.Resource, o, isSet: !observed.IsDeleting);
-            return;
-        }
-        // A pod needs an address of each family, so the scarcer one counts.
-        var usage = pool is null ? new PoolUsage(false, 0, 0) : usageOf(pool).MinBy(family => family.Free)!;
-        var ready = pool is null ? refusal! : ConditionOf(observed, pool, refusal, usage);
-        string[] subnets = [.. (pool?.Subnets ?? []).Select(subnet => $"{subnet.Cidr}")];
-        if (observed.Ready == ready && (o.Status!.Used, o.Status.Free) == (usage.Used, usage.Free) && subnets.SequenceEqual(o.Status.Subnets ?? []))
-            return;
-        _writer.SetStatus(PodIPPoolObject.Resource, o, o.Status?.Conditions, ready,
-            new JsonObject { ["subnets"] = new JsonArray([.. subnets.Select(text => JsonValue.Create(text))]), ["used"] = usage.Used, ["free"] = usage.Free });
-    }
-
-    private ReadyCondition ConditionOf(ObservedPool observed, IpPool pool, ReadyCondition? refusal, PoolUsage usage)
-    {
-        if (refusal is not null)
-            return refusal with { Message = $"{refusal.Message}; the previous spec stays in effect" };
-        if (observed.IsDeleting)
-            return ReadyCondition.False(ReadyCondition.InUse, $"the pool stays in effect, because {PoolRules.DescribeUse(State, pool)}");
-        var unit = pool.Allocation == PoolAllocation.Blocks ? "blocks" : "addresses";
-        var total = usage.Total == long.MaxValue ? "" : $" of {usage.Total}";
-        return usage.Free == 0
-            ? new ReadyCondition(true, "Full", $"all {usage.Total} {usage.Family} {unit} are in use: append a subnet")
-            : new ReadyCondition(true, "Available", $"{usage.Used}{total} {usage.Family} {unit} are in use");
     }
 
     private async Task<TimeSpan?> AskAsync(IpAllocator.Command command, CancellationToken cancellationToken) =>

@@ -9,7 +9,8 @@ using Fabric.Messages;
 namespace Fabric.IpPools.Agent;
 
 /// <summary>Binds PodIPClaims (persistent pod IPs) to this node's pods, and unbinds them when the pods are gone. Lives on the event loop.</summary>
-internal sealed class ClaimBinder(LocalPools local, LocalBlocks blocks, AllocationFollower cluster, KnownPods pods, OwnNode node, TimeProvider time)
+internal sealed class ClaimBinder(
+    LocalPools local, LocalBlocks blocks, AllocationFollower cluster, ClaimWaitAdvice advice, KnownPods pods, OwnNode node, TimeProvider time)
 {
     /// <summary>How long an ADD waits for the previous pod's node to unbind the claim. The kubelet would try again only after ten seconds or more.</summary>
     private static readonly TimeSpan s_handoverTimeout = TimeSpan.FromSeconds(3);
@@ -35,7 +36,7 @@ internal sealed class ClaimBinder(LocalPools local, LocalBlocks blocks, Allocati
             return await BindAsync(new IpAllocator.Command.Bind(request, cluster.Self, pod, mayReserve), token);
         }, cancellationToken);
         if (failure is AskResult.Rejected { Reason.Code: RejectionCode.AddressesStillInUse } && Find(key)?.Binding is { } other)
-            failure = new AskResult.Unavailable(DescribeWait(key, other));
+            failure = new AskResult.Unavailable(advice.Describe(key, other, pod));
         if (failure is not null || Find(key) is not { Addresses: var addresses })
             return (null, failure ?? new AskResult.Unavailable($"PodIPClaim {key} was deleted"));
         return (new AddressGrant([.. addresses.Select(address => LocalPools.IdOf(request.Pool, address.IsV6))], addresses, IpClaim.MacOf(key)), null);
@@ -43,43 +44,78 @@ internal sealed class ClaimBinder(LocalPools local, LocalBlocks blocks, Allocati
 
     public void OnAddCompleted(AttachmentId attachment) => _pendingAdds.Remove(attachment);
 
-    /// <summary>Unbinds a claim of this node whose pod is gone, or corrects the pod after a rebuild of the store.</summary>
-    public async Task<AskResult?> ReconcileAsync(string key, CancellationToken cancellationToken) => NextCommand(key) is null ? null
-        : await local.RunExclusiveAsync(key, async token =>
-        {
-            if (NextCommand(key) is not { } command)
-                return null;
-            var claim = Find(key)!;
-            foreach (var block in command is IpAllocator.Command.Unbind ? ClaimRules.BlocksOf(cluster.State!, key) : [])
-            {
-                if (await blocks.RemoveAsync(LocalPools.IdOf(claim.Pool, block.Cidr.IsV6), block.Cidr, $"pod {claim.Binding!.Pod} is gone") is { } failure)
-                    return failure;
-            }
-            return await local.AskAsync(claim.Pool, command, claim.Binding!.Pod, token);
-        }, cancellationToken);
-
-    private IpAllocator.Command? NextCommand(string key)
+    /// <summary>Records the adoptions of this node's pods, and unbinds the claims whose pods are gone, each in one commit.</summary>
+    /// <param name="isStopping">Whether the agent is about to stop, perhaps with its node. A pod without a sandbox then keeps no claim.</param>
+    public async Task<AskResult?> ReconcileAsync(IReadOnlyCollection<string> keys, bool isStopping, CancellationToken cancellationToken)
     {
-        if (Find(key) is not { Binding: { } binding } claim || binding.Node != cluster.Self)
-            return null;
-        if (PortsOf(claim).FirstOrDefault() is { Stage: PortStage.Ready, Request.Pod: { } attached } && attached != binding.Pod)
-            return new IpAllocator.Command.Bind(new ClaimRequest(key, claim.Pool, claim.Addresses), cluster.Self, attached, MayReserve: false);
-        return IsInUse(key, claim) ? null : new IpAllocator.Command.Unbind(key, cluster.Self, claim.Generation);
+        // An adopted pod's claim must not end with that pod, so the owners come first.
+        foreach (var batch in keys.Select(FindAdoption).OfType<OwnerChange>().ToList().Chunk(IpAllocator.MaxEventsPerCommit / 2))
+        {
+            if (await local.AskAsync(new IpAllocator.Command.SetOwners([.. batch]), null, cancellationToken) is { } refusal)
+                return refusal;
+        }
+        var (unused, failure) = (new List<(string Key, IpClaim Claim)>(), (AskResult?)null);
+        foreach (var key in keys.Where(key => FindCorrection(key) is not null || FindUnused(key, isStopping) is not null))
+        {
+            var result = await local.RunExclusiveAsync(key, token => PrepareAsync(key, isStopping, unused, token), cancellationToken);
+            failure ??= result;
+        }
+        // This needs no lock: an ADD that comes first raises the claim's generation.
+        foreach (var batch in unused.Chunk(IpAllocator.MaxEventsPerCommit))
+        {
+            var unbind = new IpAllocator.Command.Unbind(cluster.Self, [.. batch.Select(entry => (entry.Key, entry.Claim.Generation))]);
+            var result = await local.AskAsync(unbind, batch is [var only] ? only.Claim.Binding!.Pod : null, cancellationToken);
+            failure ??= result;
+        }
+        return failure;
     }
+
+    /// <summary>Corrects a claim's pod, or removes the addresses of an unused claim from the node's pools and adds it to <paramref name="unused"/>.</summary>
+    private async Task<AskResult?> PrepareAsync(string key, bool isStopping, List<(string, IpClaim)> unused, CancellationToken cancellationToken)
+    {
+        if (FindCorrection(key) is { } bind)
+            return await local.AskForBlocksAsync(bind.Request.Pool, bind, bind.Pod, cancellationToken);
+        if (FindUnused(key, isStopping) is not { } claim)
+            return null;
+        foreach (var block in ClaimRules.BlocksOf(cluster.State!, key))
+        {
+            if (await blocks.RemoveAsync(LocalPools.IdOf(claim.Pool, block.Cidr.IsV6), block.Cidr, $"pod {claim.Binding!.Pod} is gone") is { } failure)
+                return failure;
+        }
+        unused.Add((key, claim));
+        return null;
+    }
+
+    private IpClaim? FindLocal(string key) => Find(key) is { Binding: { } binding } claim && binding.Node == cluster.Self ? claim : null;
+
+    private IpClaim? FindUnused(string key, bool isStopping) => FindLocal(key) is { } claim && !IsInUse(key, claim, isStopping) ? claim : null;
+
+    /// <summary>After a rebuild of the store, a binding may name another pod than the attached one.</summary>
+    private IpAllocator.Command.Bind? FindCorrection(string key) =>
+        FindLocal(key) is { } claim && PortsOf(claim).FirstOrDefault() is { Stage: PortStage.Ready, Request.Pod: { } attached }
+        && attached != claim.Binding!.Pod
+            ? new IpAllocator.Command.Bind(new ClaimRequest(key, claim.Pool, claim.Addresses), cluster.Self, attached, MayReserve: false)
+            : null;
+
+    private OwnerChange? FindAdoption(string key) =>
+        FindLocal(key) is { Binding.Pod: var pod } claim && pods.Find(pod.Namespace, pod.Name) is { } summary && summary.IsFor(pod)
+        && ClaimRules.NextOwner(claim.Owner, summary.OwnerOfClaim) is var owner && owner != claim.Owner
+            ? new OwnerChange(key, claim.Owner, owner)
+            : null;
 
     private async Task<AskResult?> BindAsync(IpAllocator.Command.Bind bind, CancellationToken cancellationToken)
     {
         var (key, pool) = (bind.Request.Claim, bind.Request.Pool);
         if (Find(key) is { Binding: { } binding } claim && binding.Node == cluster.Self)
         {
-            if (IsBoundToOther(key, bind.Pod) && IsInUse(key, claim))
-                return new AskResult.Unavailable(DescribeWait(key, binding));
+            if (IsBoundToOther(key, bind.Pod) && IsInUse(key, claim, isStopping: false))
+                return new AskResult.Unavailable(advice.Describe(key, binding, bind.Pod));
             // A new sandbox of the same pod does not need the cluster store.
             if (binding.Pod == bind.Pod && ClaimRules.Satisfies(claim, bind.Request)
                 && ClaimRules.BlocksOf(cluster.State!, key).All(block => local.BlocksOf(pool, block.Cidr.IsV6).Contains(block)))
                 return null;
         }
-        return await local.AskAsync(pool, bind, bind.Pod, cancellationToken);
+        return await local.AskForBlocksAsync(pool, bind, bind.Pod, cancellationToken);
     }
 
     private IpClaim? Find(string key) => cluster.State?.Claims.GetValueOrDefault(key);
@@ -94,19 +130,11 @@ internal sealed class ClaimBinder(LocalPools local, LocalBlocks blocks, Allocati
 
     /// <summary>Whether the bound pod may still need the claim.</summary>
     /// <remarks>A pod keeps its claim between two sandboxes, so that it can restart while the cluster store is down.</remarks>
-    private bool IsInUse(string key, IpClaim claim)
+    private bool IsInUse(string key, IpClaim claim, bool isStopping)
     {
         var pod = claim.Binding!.Pod;
-        return pods.All is null || pods.Find(pod.Namespace, pod.Name) is { IsTerminating: false, HasEnded: false } summary && summary.IsFor(pod)
-            || PortsOf(claim).Any() || _pendingAdds.ContainsValue((key, pod));
-    }
-
-    private string DescribeWait(string key, ClaimBinding binding)
-    {
-        var (other, pod) = (binding.Node.Node, binding.Pod);
-        var remedy = binding.Node == cluster.Self ? ""
-            : other == cluster.Self.Node ? $". That node was reinstalled: run fabric node remove {other} --uid {binding.Node.Uid}"
-            : $". Only if {other} is shut down, confirm that with: kubectl taint node {other} {NodeObject.OutOfServiceTaint}=nodeshutdown:NoExecute";
-        return $"PodIPClaim {key} is still bound to pod {pod} (uid {pod.Uid}) on node {other}: delete that pod, and wait until its sandbox is gone{remedy}";
+        var mayRestart = pods.All is null || pods.FindActive(pod) is not null;
+        // No other pod waits for a single pod's claim, and unbinding would release its addresses.
+        return mayRestart && (!isStopping || claim.Owner is { IsPod: true }) || PortsOf(claim).Any() || _pendingAdds.ContainsValue((key, pod));
     }
 }

@@ -46,21 +46,15 @@ internal sealed class LocalPools(
         return result is AskResult.Replied ? null : result;
     }
 
-    /// <summary>Sends a command to the cluster, waits until this node has its outcome, and adds the blocks that were granted.</summary>
-    public async Task<AskResult?> AskAsync(string pool, IpAllocator.Command command, PodRef? pod, CancellationToken cancellationToken)
+    /// <summary>Sends a command to the cluster with the store's timeout, and waits until this node has its outcome.</summary>
+    public async Task<AskResult?> AskAsync(IpAllocator.Command command, PodRef? pod, CancellationToken cancellationToken) =>
+        await StoreRequest.RunAsync(token => SendAsync(command, pod, token), time, cancellationToken) is not AskResult.Replied and var failure ? failure : null;
+
+    /// <summary>Sends a command to the cluster, and adds the blocks that it grants. Call it within <see cref="RunExclusiveAsync"/>.</summary>
+    public async Task<AskResult?> AskForBlocksAsync(string pool, IpAllocator.Command command, PodRef? pod, CancellationToken cancellationToken)
     {
-        if (link.Entities?.Get(IpAllocator.Stream) is not { } allocator)
-            return StoreRequest.NotConnected;
-        if (!blocks.CanGrow)
-            return new AskResult.Unavailable("this node is waiting for the cluster's upgrade to be finalized");
-        cancellationToken.ThrowIfCancellationRequested();
-        cluster.Seed(allocator);
-        var result = await allocator.AskAsync(command, cancellationToken, pod?.ToObjectRef());
-        if (result is not AskResult.Replied { Reply: var reply })
-            return result;
-        var written = allocator.SequenceNr;
-        await routes.Changed.UntilAsync(() => routes.Version >= written, cancellationToken);
-        return reply is IpAllocator.Reply.Granted granted ? await AddAsync(pool, granted.Blocks, cancellationToken) : null;
+        var result = await SendAsync(command, pod, cancellationToken);
+        return result is AskResult.Replied { Reply: IpAllocator.Reply.Granted granted } ? await AddAsync(pool, granted.Blocks, cancellationToken) : result;
     }
 
     public async Task<AskResult?> DetachAsync(IEnumerable<PortState> ports, string reason)
@@ -79,6 +73,21 @@ internal sealed class LocalPools(
         .. projection.State.Ports.Values.Where(port => port.Request is { Pod.Uid.Length: > 0 } old && old.Pod == request.Pod
             && old.Attachment != request.Attachment && old.Attachment.IfName == request.Attachment.IfName),
     ];
+
+    private async Task<AskResult> SendAsync(IpAllocator.Command command, PodRef? pod, CancellationToken cancellationToken)
+    {
+        if (link.Entities?.Get(IpAllocator.Stream) is not { } allocator)
+            return StoreRequest.NotConnected;
+        if (!blocks.CanGrow)
+            return new AskResult.Unavailable("this node is waiting for the cluster's upgrade to be finalized");
+        cancellationToken.ThrowIfCancellationRequested();
+        cluster.Seed(allocator);
+        var result = await allocator.AskAsync(command, cancellationToken, pod?.ToObjectRef());
+        var written = allocator.SequenceNr;
+        if (result is AskResult.Replied)
+            await routes.Changed.UntilAsync(() => routes.Version >= written, cancellationToken);
+        return result;
+    }
 
     private async Task<AskResult?> AddAsync(string pool, ImmutableArray<PoolBlock> granted, CancellationToken cancellationToken)
     {

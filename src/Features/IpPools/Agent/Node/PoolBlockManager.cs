@@ -68,12 +68,16 @@ internal sealed class PoolBlockManager(LocalPools local, LocalBlocks blocks, All
             return null;
         // Remove it locally first: an earlier attempt to add the block may have reached the journal although it reported no success.
         return await blocks.RemoveAsync(LocalPools.IdOf(pool, block.IsV6), block, "it is empty")
-            ?? await local.AskAsync(pool, new IpAllocator.Command.ReleaseBlock(cluster.Self, block), null, token);
+            ?? await local.AskAsync(new IpAllocator.Command.ReleaseBlock(cluster.Self, block), null, token);
     }, cancellationToken);
+
+    /// <summary>Whether this node could give another pod an address of the pool.</summary>
+    public bool HasRoom(IpPool pool, bool isV6) =>
+        blocks.CountSpare(LocalPools.IdOf(pool.Name, isV6)) > 0 || cluster.State is not null && CountFree(pool, isV6, limit: 1) > 0;
 
     private int CountFree(IpPool pool, bool isV6, int limit) => cluster.State!.AddressSpaceOf(pool).FreeBlocks(cluster.Self.Uid, isV6).Take(limit).Count();
 
-    private Task<AskResult?> AllocateBlockAsync(IpPool pool, bool isV6, PodRef? pod, CancellationToken cancellationToken) => local.AskAsync(pool.Name,
-        new IpAllocator.Command.AllocateBlock(pool.Name, cluster.Self, isV6, [.. local.BlocksOf(pool.Name, isV6).Select(block => block.Cidr)]),
+    private Task<AskResult?> AllocateBlockAsync(IpPool pool, bool isV6, PodRef? pod, CancellationToken cancellationToken) => local.AskForBlocksAsync(
+        pool.Name, new IpAllocator.Command.AllocateBlock(pool.Name, cluster.Self, isV6, [.. local.BlocksOf(pool.Name, isV6).Select(block => block.Cidr)]),
         pod, cancellationToken);
 }

@@ -45,6 +45,17 @@ internal sealed class PoolReconciler(
         }
     }
 
+    /// <summary>Unbinds the claims of the pods that a node's shutdown has stopped. Their successors would otherwise wait for the node's return.</summary>
+    public async Task PrepareStopAsync(CancellationToken cancellationToken)
+    {
+        if (projection.State.Removal is null && await claims.ReconcileAsync(BoundClaims(), isStopping: true, cancellationToken) is { } failure)
+            log.LogWarning("claims of stopped pods stay bound until this agent starts again: {Reason}", StoreRequest.FailureOf(failure));
+    }
+
+    private List<RoutedPrefix> LocalRoutes() => [.. projection.State.LocalPrefixes.Select(prefix => projection.State.Prefixes.All[prefix])];
+
+    private List<string> BoundClaims() => [.. LocalRoutes().Select(route => route.Claim).OfType<string>().Distinct()];
+
     // A DEL may free a claim for which another node waits. After an ADD, the next periodic pass is soon enough.
     private void OnStateChanged()
     {
@@ -81,9 +92,8 @@ internal sealed class PoolReconciler(
         foreach (var (pool, block) in local.All.Where(entry => !local.Owns(entry.Pool, entry.Block)))
             yield return local.RunExclusiveAsync(block.Claim ?? pool, token => RecoverAsync(pool, block, token), cancellationToken);
         var state = projection.State;
-        var owned = state.LocalPrefixes.Select(prefix => state.Prefixes.All[prefix]).ToList();
-        foreach (var claim in owned.Select(route => route.Claim).OfType<string>().Distinct())
-            yield return claims.ReconcileAsync(claim, cancellationToken);
+        var owned = LocalRoutes();
+        yield return claims.ReconcileAsync(BoundClaims(), isStopping: false, cancellationToken);
         foreach (var pool in state.IpPools.Pools.Where(pool => pool.Allocation == PoolAllocation.Blocks))
         {
             foreach (var isV6 in pool.Families().Where(isV6 => !local.BlocksOf(pool.Name, isV6).IsEmpty || ExpectsPods(pool, isV6)))
@@ -125,14 +135,14 @@ internal sealed class PoolReconciler(
     private async Task<AskResult?> ReclaimAsync(string pool, PoolBlock block, PodRef pod, CancellationToken cancellationToken)
     {
         if (block.Claim is not { } claim)
-            return await local.AskAsync(pool, new IpAllocator.Command.ReclaimBlock(pool, cluster.Self, block.Cidr), pod, cancellationToken);
+            return await local.AskForBlocksAsync(pool, new IpAllocator.Command.ReclaimBlock(pool, cluster.Self, block.Cidr), pod, cancellationToken);
         if (claims.IsOutOfService)
             return new AskResult.Rejected(new Rejection(RejectionCode.AddressInUse, $"its node has the taint {NodeObject.OutOfServiceTaint}"));
         // A claim that was released meanwhile must be recreated, and its owner is derived from the Pod object.
         if (kubernetes.Pods.All is null && !cluster.State!.Claims.ContainsKey(claim))
             return new AskResult.Unavailable($"pod {pod} has not been read from the Kubernetes API yet");
-        var owner = kubernetes.FindPod(pod) is { } summary && summary.Annotation(PoolSelector.ClaimAnnotation) is null ? PoolSelector.OwnerOf(summary) : null;
+        var owner = kubernetes.FindPod(pod)?.OwnerOfClaim;
         var request = new ClaimRequest(claim, pool, [.. local.All.Where(entry => entry.Block.Claim == claim).Select(entry => entry.Block.Cidr.Network)], owner);
-        return await local.AskAsync(pool, new IpAllocator.Command.Bind(request, cluster.Self, pod, MayReserve: true), pod, cancellationToken);
+        return await local.AskForBlocksAsync(pool, new IpAllocator.Command.Bind(request, cluster.Self, pod, MayReserve: true), pod, cancellationToken);
     }
 }

@@ -25,7 +25,7 @@ public sealed record PodIPPoolSpec(
 public sealed record PodIPPoolSubnet(string? Cidr = null, int? BlockPrefixLength = null);
 
 public sealed record PodIPPoolStatus(
-    long? ObservedGeneration = null, ImmutableArray<string>? Subnets = null, long? Used = null, long? Free = null,
+    long? ObservedGeneration = null, ImmutableArray<string>? Subnets = null, long? Used = null, long? Free = null, long? PodsOutside = null,
     ImmutableArray<ObjectCondition>? Conditions = null);
 
 /// <summary>A PodIPClaim. Its CustomResourceDefinition describes the fields.</summary>
@@ -38,7 +38,10 @@ public sealed record PodIPClaimObject(ObjectMeta Metadata, PodIPClaimSpec? Spec 
 public sealed record PodIPClaimSpec(string? Pool = null, ImmutableArray<string>? Addresses = null);
 
 public sealed record PodIPClaimStatus(long? ObservedGeneration = null, ImmutableArray<string>? Addresses = null, string? Mac = null, string? Pod = null,
-    string? Node = null, ImmutableArray<ObjectCondition>? Conditions = null);
+    string? Node = null, WaitingPod? Waiting = null, ImmutableArray<ObjectCondition>? Conditions = null);
+
+/// <summary>A pod that can't get a claim yet. Its node writes this again while it keeps trying.</summary>
+public sealed record WaitingPod(string? Pod = null, string? Uid = null, string? Node = null, string? LastAttemptTime = null);
 
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
 [JsonSerializable(typeof(PodIPPoolObject))]

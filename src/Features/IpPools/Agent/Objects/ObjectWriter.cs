@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text;
 using System.Text.Json.Nodes;
 using Fabric.Actors;
 using Fabric.Kubernetes;
@@ -32,9 +33,16 @@ internal sealed class ObjectWriter(IKubernetesApi api, TimeProvider time, ILogge
     {
         if (HasFinalizer(o) == isSet)
             return;
-        var (meta, others) = (o.Metadata, (o.Metadata.Finalizers ?? []).Remove(Finalizer));
-        var changed = new ObjectMeta(ResourceVersion: meta.ResourceVersion, Finalizers: isSet ? others.Add(Finalizer) : others);
-        Plan(kind, o, Finalizer, token => api.PatchAsync(kind, meta.Namespace, meta.Name!, ApiPatch.Merge.Of(changed), null, token));
+        var others = (o.Metadata.Finalizers ?? []).Remove(Finalizer);
+        SetMetadata(kind, o, new ObjectMeta(Finalizers: isSet ? others.Add(Finalizer) : others));
+    }
+
+    /// <param name="metadata">The fields to merge. The same version of an object gets equal fields only once.</param>
+    public void SetMetadata<T>(ResourceKind<T> kind, T o, ObjectMeta metadata)
+        where T : class, IApiObject
+    {
+        var patch = ApiPatch.Merge.Of(metadata with { ResourceVersion = o.Metadata.ResourceVersion });
+        Plan(kind, o, Encoding.UTF8.GetString(patch.Body.Span), token => api.PatchAsync(kind, o.Metadata.Namespace, o.Metadata.Name!, patch, null, token));
     }
 
     public void SetStatus<T>(ResourceKind<T> kind, T o, ImmutableArray<ObjectCondition>? conditions, ReadyCondition ready, JsonObject status)
@@ -50,9 +58,13 @@ internal sealed class ObjectWriter(IKubernetesApi api, TimeProvider time, ILogge
     public void Create<T>(ResourceKind<T> kind, T o)
         where T : class, IApiObject => Plan(kind, o, nameof(Create), token => api.CreateAsync(kind, o, token));
 
+    /// <summary>Lets an object be created again. It may have come and gone between two passes.</summary>
+    public void OnDeleted(ResourceKind kind, ObjectKey key) => _done.Remove(new Change(kind.Kind, key, null, nameof(Create)));
+
     public void Delete<T>(ResourceKind<T> kind, T o)
         where T : class, IApiObject =>
-        Plan(kind, o, nameof(Delete), token => api.DeleteAsync(kind, o.Metadata.Namespace, o.Metadata.Name!, new DeletePreconditions(o.Metadata.Uid), token));
+        Plan(kind, o, nameof(Delete),
+            token => api.DeleteAsync(kind, o.Metadata.Namespace, o.Metadata.Name!, new DeletePreconditions(o.Metadata.Uid, o.Metadata.ResourceVersion), token));
 
     public async Task RunAsync(CancellationToken cancellationToken)
     {

@@ -19,6 +19,9 @@ internal sealed record ObservedPool(PodIPPoolObject Object, IpPool? Pool, string
 
     public bool IsDeleting => Object.Metadata.DeletionTimestamp is not null;
 
+    /// <summary>Whether the leader has confirmed the deletion. Until then, it may be that of the CRD, after which the pool stays in effect.</summary>
+    public bool IsClosed => IsDeleting && Ready?.Reason == ReadyCondition.InUse;
+
     /// <summary>Null until the leader has seen this spec.</summary>
     public ReadyCondition? Ready => Object.Status?.ObservedGeneration == Object.Metadata.Generation ? ReadyCondition.Find(Object.Status?.Conditions) : null;
 

@@ -29,5 +29,8 @@ internal sealed class PoolWatch(IKubernetesApi api, KnownNamespaces namespaces, 
 
     public ObservedPool? Find(string name) => Objects.GetValueOrDefault(new ObjectKey(null, name));
 
+    public Task CheckDeletionsAsync(DeletionCheck<PodIPPoolObject> check, CancellationToken cancellationToken) =>
+        check.RunAsync(_pools, pool => pool.Object, cancellationToken);
+
     public Task RunAsync(CancellationToken cancellationToken) => _pools.RunAsync(cancellationToken);
 }

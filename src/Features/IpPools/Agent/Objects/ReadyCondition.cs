@@ -8,7 +8,7 @@ namespace Fabric.IpPools.Agent;
 internal sealed record ReadyCondition(bool IsTrue, string Reason, string Message)
 {
     public const string Invalid = "Invalid", Overlaps = "Overlaps", Immutable = "Immutable", InUse = "InUse", Pending = "Pending";
-    public const string UpgradePending = "UpgradePending";
+    public const string UpgradePending = "UpgradePending", Conflict = "Conflict";
 
     /// <summary>Whether the spec does not take effect until it is corrected.</summary>
     public bool IsRejection => Reason is Invalid or Overlaps or Immutable;

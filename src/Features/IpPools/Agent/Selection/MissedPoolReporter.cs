@@ -1,79 +1,108 @@
+using System.Collections.Immutable;
 using Fabric.Actors;
 using Fabric.Agent.Base;
+using Fabric.Agent.Cluster;
+using Fabric.Agent.CniSpec;
 using Fabric.Agent.Kubernetes;
 using Fabric.Datapath.Reconcile;
+using Fabric.Entities;
 using Fabric.Messages;
 
 namespace Fabric.IpPools.Agent;
 
-/// <summary>Reports an Event for each pod that a PodIPPool selects, but that got its address elsewhere. Lives on the event loop.</summary>
+/// <summary>Finds this node's pods that have other addresses than their pool or claim gives, whatever the reason. Lives on the event loop.</summary>
+/// <remarks>Each of them gets an Event, and the leader gets their number for the pool's status.</remarks>
 internal sealed class MissedPoolReporter(
-    PoolSelector selector, PoolWatch poolWatch, KubernetesLink kubernetes, KnownNamespaces namespaces, NodeProjection projection) : IAgentPart
+    PoolSelector selector, PoolWatch poolWatch, AllocationFollower cluster, RouteRecorder routes, ClusterLink link, KubernetesLink kubernetes,
+    KnownNamespaces namespaces, NodeProjection projection, TimeProvider time) : IAgentPart
 {
     public const string PoolIgnored = "FabricPoolIgnored";
 
-    private const int MaxPods = 256;
+    private const string CounterPrefix = "pods-outside-ip-pool/";
 
-    /// <summary>The last pods that got an address of the node's pod CIDR.</summary>
-    private readonly List<PodRef> _recent = [];
+    /// <summary>Keeps the node's lease small.</summary>
+    private const int MaxCounters = 32;
 
-    /// <summary>The recent pods that were attached before their Pod or a pool had been read from the API.</summary>
-    private readonly HashSet<PodRef> _unchecked = [];
+    /// <summary>Lets the changes of a rollout share a pass and a write of the lease.</summary>
+    private static readonly TimeSpan s_delay = TimeSpan.FromSeconds(1);
 
-    private string?[] _knownPoolUids = [];
+    private readonly AsyncSignal _wake = new();
+    private Dictionary<PodRef, Finding> _reported = [];
 
-    /// <summary>Called for each pod that gets addresses.</summary>
-    /// <param name="pool">Null for the node's pod CIDR.</param>
-    public void Check(PodRef pod, IpPool? pool)
+    public static string CounterOf(string pool) => CounterPrefix + pool;
+
+    /// <summary>Called when a pod was attached.</summary>
+    public void Wake() => _wake.Set();
+
+    public Task RunAsync(CancellationToken cancellationToken) => TaskGroup.RunAsync(token =>
+    [
+        .. new[] { poolWatch.Changed, routes.Changed, kubernetes.Pods.CacheChanged, kubernetes.OwnNode.Changed, namespaces.Changed }
+            .Select(signal => signal.SubscribeAsync(Wake, token)),
+        CheckLoopAsync(token),
+    ], cancellationToken);
+
+    private async Task CheckLoopAsync(CancellationToken cancellationToken)
     {
-        if (pool is null)
-            Remember(pod);
-        foreach (var observed in poolWatch.Objects.Values)
+        while (true)
         {
-            if (observed is { Rejection: { } reason, Selection: { AutoAssign: true, Overflow: false } selection } && observed.Name != pool?.Name
-                && !(selection.Priority < pool?.Selection.Priority) && selector.LabelsOf(pod).Match(selection) == true)
-                kubernetes.Report(pod, PoolIgnored,
-                    $"PodIPPool {observed.Name} selects this pod, but is not in effect: {reason}. Correct the pool, and then delete the pod");
+            await _wake.WaitAsync(cancellationToken);
+            await Task.Delay(s_delay, time, cancellationToken);
+            if (poolWatch.IsCurrent && routes.HasSynced && kubernetes.Pods.All is not null)
+                Check();
         }
     }
 
-    public Task RunAsync(CancellationToken cancellationToken) => TaskGroup.RunAsync(
-        token => [.. new[] { poolWatch.Changed, kubernetes.Pods.CacheChanged, namespaces.Changed }.Select(signal => signal.SubscribeAsync(Recheck, token))],
-        cancellationToken);
-
-    private void Remember(PodRef pod)
+    private void Check()
     {
-        if (!_recent.Remove(pod) && _recent.Count == MaxPods)
+        var findings = new Dictionary<PodRef, Finding>();
+        foreach (var port in projection.State.Ports.Values)
         {
-            _unchecked.Remove(_recent[0]);
-            _recent.RemoveAt(0);
+            if (port is { IsDesired: true, IsOrphaned: false, Stage: PortStage.Ready, Request: { Virtual: null, UserBridge: null, Pod: { } pod } request }
+                && request.Attachment.IfName.Value == PodAnnotations.PrimaryInterface && kubernetes.Pods.FindActive(pod) is { } summary
+                && (selector.HasPools || summary.RequestsPool) && Examine(pod, summary, [.. port.Addresses.Select(a => a.Address)]) is { } finding)
+                findings[pod] = finding;
         }
-        _recent.Add(pod);
-        if (!poolWatch.IsCurrent || kubernetes.FindPod(pod) is null)
-            _unchecked.Add(pod);
+        foreach (var (pod, finding) in findings.Where(entry => _reported.GetValueOrDefault(entry.Key) != entry.Value))
+            kubernetes.Report(pod, PoolIgnored, finding.Message);
+        _reported = findings;
+        var counts = findings.Values.Select(finding => finding.Pool).OfType<string>().CountBy(CounterOf, StringComparer.Ordinal);
+        link.Counters = link.Counters.RemoveRange(link.Counters.Keys.Where(name => name.StartsWith(CounterPrefix, StringComparison.Ordinal)))
+            .AddRange(counts.OrderByDescending(count => count.Value).Take(MaxCounters));
     }
 
-    private void Recheck()
+    private Finding? Examine(PodRef pod, PodSummary summary, ImmutableArray<IpAddress> addresses)
     {
-        if (!poolWatch.IsCurrent)
-            return;
-        // The watch of the pools may lag behind that of the pods.
-        var pools = poolWatch.Objects.Values.Select(pool => pool.Object.Metadata).ToList();
-        if (pools.ExceptBy(_knownPoolUids, pool => pool.Uid).Min(pool => pool.CreationTimestamp) is { } created)
-            _unchecked.UnionWith(_recent.Where(pod => kubernetes.FindPod(pod)?.PolicyInfo?.Precedence.StartedAt >= created));
-        _knownPoolUids = [.. pools.Select(pool => pool.Uid)];
-        _unchecked.RemoveWhere(TryRecheck);
+        var actual = string.Join(", ", addresses);
+        if (cluster.State?.Claims.GetValueOrDefault(summary.ClaimKey) is { } claim && (summary.UsesClaim || claim.Binding?.Pod == pod))
+        {
+            return claim.Addresses.Any(addresses.Contains) ? null : new Finding(claim.Pool,
+                $"this pod has {actual}, because it started before PodIPClaim {summary.ClaimKey} had {string.Join(", ", claim.Addresses)}: delete the pod");
+        }
+        var own = selector.Pools.FirstOrDefault(pool => addresses.Any(address => pool.SubnetOf(address) is not null));
+        return selector.Choose(pod, summary.RequestedPool) switch
+        {
+            PoolChoice.Undecided => _reported.GetValueOrDefault(pod),
+            PoolChoice.Chosen { Pool.Name: var name } when name != own?.Name => new Finding(name,
+                $"this pod did not get its PodIPPool {name}, because it got {actual} before that pool applied to it: delete the pod"),
+            _ when summary.RequestsPool => own is not null ? null : new Finding(null,
+                $"this pod did not get its PodIPPool or PodIPClaim, because it got {actual} before its annotation was read: delete the pod"),
+            _ => FindIneffectivePool(pod, own),
+        };
     }
 
-    private bool TryRecheck(PodRef pod)
-    {
-        if (kubernetes.FindPod(pod) is not { } summary)
-            return false;
-        var labels = selector.LabelsOf(pod);
-        var isSelected = poolWatch.Objects.Values.Select(o => o.Selection is { AutoAssign: true, Overflow: false } selection ? labels.Match(selection) : false)
-            .Aggregate((bool?)PoolSelector.RequestsPool(summary), (any, match) => any | match);
-        if (isSelected == true && projection.State.Ports.Values.Any(port => port.Request?.Pod == pod))
-            kubernetes.Report(pod, PoolIgnored, "this pod did not get its PodIPPool, because its node saw the pod or the pool too late: delete the pod");
-        return isSelected is not null;
-    }
+    /// <summary>Finds a pool that the pod would have instead of its own, if that pool were in effect.</summary>
+    private Finding? FindIneffectivePool(PodRef pod, IpPool? own) => poolWatch.Objects.Values
+        .Where(observed => observed.Selection is { AutoAssign: true, Overflow: false } selection && observed.Name != own?.Name
+            && !(selection.Priority < own?.Selection.Priority) && selector.LabelsOf(pod).Match(selection) == true)
+        .Select(observed => observed switch
+        {
+            { IsClosed: true } when own is null => $"PodIPPool {observed.Name} selects this pod, but is being deleted, and takes no new pods",
+            { IsDeleting: false, Rejection: { } reason } =>
+                $"PodIPPool {observed.Name} selects this pod, but is not in effect: {reason}. Correct the pool, and then delete the pod",
+            _ => null,
+        })
+        .OfType<string>().Select(message => new Finding(null, message)).FirstOrDefault();
+
+    /// <param name="Pool">The pool in effect that the pod is outside of.</param>
+    private sealed record Finding(string? Pool, string Message);
 }

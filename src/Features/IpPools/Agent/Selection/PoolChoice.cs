@@ -24,22 +24,31 @@ internal abstract record PoolChoice
     public static PoolChoice Of(PoolSelectorLabels pod, string? requested, ImmutableArray<IpPool> active, IEnumerable<ObservedPool> objects)
     {
         var current = active.ToDictionary(pool => pool.Name, StringComparer.Ordinal);
-        var pending = objects.Where(o => o is { Rejection: null, IsDeleting: false } && o.Selection != current.GetValueOrDefault(o.Name)?.Selection).ToList();
+        var pending = objects.Select(o => (Object: o, Next: NextSpecOf(o, current.GetValueOrDefault(o.Name))!))
+            .Where(entry => entry.Next is not null && entry.Next.Selection != current.GetValueOrDefault(entry.Object.Name)?.Selection).ToList();
         var currentChoice = ChooseFrom(active, pod, requested);
-        if (pending.Count > 0
-            && ChooseFrom(pending.Select(o => o.Pool!).UnionBy(active, pool => pool.Name), pod, requested) is var nextChoice && nextChoice != currentChoice)
+        var nextPools = pending.Select(entry => entry.Next).UnionBy(active, pool => pool.Name);
+        var nextChoice = pending.Count == 0 ? currentChoice : ChooseFrom(nextPools, pod, requested);
+        if (nextChoice != currentChoice)
         {
-            var awaited = pending.Find(o => o.Name == (nextChoice as Chosen)?.Pool.Name) ?? pending[0];
+            var awaited = pending.Select(entry => entry.Object).OrderBy(o => o.Name != (nextChoice as Chosen)?.Pool.Name).First();
             var reason = awaited.Ready is { IsTrue: false } ready ? ready.Message : "check the leader and the cluster store with fabric status";
-            return nextChoice is Refused ? nextChoice : new Undecided($"the spec of PodIPPool {awaited.Name} is not in effect yet: {reason}");
+            var change = awaited.IsDeleting ? "deletion" : "spec";
+            return nextChoice is Refused ? nextChoice : new Undecided($"the {change} of PodIPPool {awaited.Name} is not in effect yet: {reason}");
         }
         return requested is not null && !current.ContainsKey(requested) && objects.FirstOrDefault(o => o.Name == requested)?.Rejection is { } rejection
             ? new Refused($"PodIPPool {requested} is not in effect: {rejection}")
             : currentChoice;
     }
 
+    /// <summary>A pool as it is once its deletion is in effect: it keeps its claims, but selects no pods.</summary>
+    public static IpPool Close(IpPool pool) => pool with { Selection = pool.Selection with { AutoAssign = false } };
+
     public static IEnumerable<IpPool> ByPriority(IEnumerable<IpPool> pools) =>
         pools.OrderByDescending(pool => pool.Selection.Priority).ThenBy(pool => pool.Name, StringComparer.Ordinal);
+
+    private static IpPool? NextSpecOf(ObservedPool observed, IpPool? current) =>
+        observed.IsDeleting ? current is null ? null : Close(current) : observed.Rejection is null ? observed.Pool : null;
 
     private static PoolChoice ChooseFrom(IEnumerable<IpPool> pools, PoolSelectorLabels pod, string? requested)
     {
