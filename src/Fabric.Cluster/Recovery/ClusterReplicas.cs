@@ -78,8 +78,12 @@ public sealed class ClusterReplicas(IClusterStore store, ICheckpointStore checkp
                 replica.RequestAudit();
             }
 
-            if (!isStandby)
-                await UnreplicatedMeshAuditor.AuditAsync(stream => Find(stream) is { HasState: true }, cancellationToken);
+            if (isStandby)
+                continue;
+            // A mesh that this node follows, but could never read, pauses all writes. So the leader may never get as far as using it.
+            foreach (var (stream, _) in _replicas.Where(entry => entry.Value is { DataLoss: not null, HasState: false }))
+                UnreplicatedMeshAuditor.MarkUsed(stream);
+            await UnreplicatedMeshAuditor.AuditAsync(stream => Find(stream) is { HasState: true }, cancellationToken);
         }
     }
 
