@@ -33,9 +33,9 @@ internal sealed record GatewayPlan(
         var shadowedCidrs = podCidrs.Where(block => foreign.Any(o => !IsConnectedRoute(o) && DestinationOf(o).Contains(block)));
         ImmutableArray<Cidr> ranges = [.. clusterCidrs, .. shadowedCidrs, .. extra];
         // A foreign route within a range keeps its addresses already, and the smaller routes around one of them would override it.
-        var winning = existing.Where(r => r.LinkIndex != gateway).Select(DestinationOf).Where(destination => ranges.Any(range => range.Contains(destination)));
-        var protectedRanges = CidrSets.RemoveNested(winning);
-        var destinations = CidrSets.Subtract(ranges, bypassed.Where(address => !protectedRanges.Any(range => range.Contains(address))));
+        var winning = existing.Where(r => r.LinkIndex != gateway).Select(DestinationOf).Where(route => ranges.Any(range => range.Contains(route))).ToList();
+        var endangered = bypassed.Where(address => ranges.Any(range => range.Contains(address)) && !winning.Exists(route => route.Contains(address)));
+        var destinations = CidrSets.Subtract(ranges, endangered);
         return new GatewayPlan(addresses,
             [.. GatewayLayout.Routes(podCidrs, destinations).Where(r => addresses.Any(a => a.Value == r.Source))], foreign, subnets);
     }

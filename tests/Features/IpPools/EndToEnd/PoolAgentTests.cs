@@ -75,6 +75,8 @@ public sealed class PoolAgentTests(PoolLab lab) : IClassFixture<PoolLab>
                 sockets.AddRange([listener, client]);
                 listener.Bind(new IPEndPoint(server.AddressFamily == AddressFamily.InterNetwork ? IPAddress.Any : IPAddress.IPv6Any, server.Port));
                 listener.Listen();
+                // The lab's underlay has no IPv6 address, and connections from the gateway's are taken for those to pods.
+                client.Bind(new IPEndPoint(server.AddressFamily == AddressFamily.InterNetwork ? IPAddress.Loopback : IPAddress.IPv6Loopback, 0));
                 await client.ConnectAsync(server);
 
                 Socket Open() => LabTraffic.Open(ns, server.AddressFamily, SocketType.Stream);

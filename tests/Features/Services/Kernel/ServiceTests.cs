@@ -87,11 +87,14 @@ public sealed class ServiceTests(KernelLab lab)
             await Expect.EventuallyAsync(
                 "the Service answers", () => Sockets.AskAsync(lab.First.Namespace, Protocol.Tcp, service.ClusterIp(v6), Port, Expect.PacketTimeout), IsAnswer);
 
-            var answers = new List<string>();
+            // In every other round, the first connections begin together.
+            List<string> answers = [.. await Task.WhenAll(Enumerable.Range(0, round % 2 * 8).Select(_ => AskAsync()))];
             for (var i = 0; i < 8; i++)
-                answers.Add(await Sockets.AskAsync(client.Namespace, Protocol.Tcp, service.ClusterIp(v6), Port, Expect.Deadline));
+                answers.Add(await AskAsync());
 
             Assert.True(IsAnswer(answers[0]) && answers.Distinct().Count() == 1, string.Join(", ", answers));
+
+            Task<string> AskAsync() => Sockets.AskAsync(client.Namespace, Protocol.Tcp, service.ClusterIp(v6), Port, Expect.Deadline);
         }
 
         static bool IsAnswer(string answer) => answer.Contains(' ', StringComparison.Ordinal);
