@@ -185,6 +185,30 @@ public sealed class StreamReplicaTests
         Assert.Null(await VisitAsync("a"));
     });
 
+    [Fact]
+    public void The_leader_rebuilds_a_mesh_that_it_follows_but_could_never_read() => Run(async () =>
+    {
+        var (mesh, entity) = (VtepMesh.Id("blue"), new VtepMesh());
+        await using (var leader = ClusterActors.Start(_store, _time, "leader", _rules, ++_incarnation))
+            await leader.Mesh(mesh).AskAsync(new VtepMesh.Command.Open("blue", new Vni(4_096), OverlayKind.Vxlan, 4_789), default);
+        _store.LoseEvents(mesh);
+        var settings = new ReplicaSettings(Node("a"), ++_incarnation, _location, ClusterEvents.Catalog, NullLogger.Instance);
+        var replicas = new ClusterReplicas(_store, new MemoryCheckpoints(), settings, _time, default);
+        var replica = new StreamReplica<VtepMesh.State>(
+            entity, mesh, replicas, new StreamPosition(1, StreamPosition.UnknownHlc), () => Task.FromResult<VtepMesh.State?>(null));
+        replica.RequireFullCheck();
+        var follower = new ClusterProjection<VtepMesh.State>(entity, mesh, _store, ClusterEvents.Catalog, _time) { Replica = replica };
+
+        await TaskGroup.RunAsync(token => [replica.RunAsync(token), replicas.AuditAsync(() => true, () => false, token), CatchUpAsync()], default);
+
+        async Task CatchUpAsync()
+        {
+            var steps = await follower.FollowAsync(default).TakeWhile(step => step is not ProjectionStep<VtepMesh.State>.CaughtUp).Take(100).ToListAsync();
+            Assert.IsType<ProjectionStep<VtepMesh.State>.Interrupted>(steps[0]);
+            Assert.Null(replicas.DataLoss);
+        }
+    });
+
     private static NodeRef Node(string name) => new(new NodeName(name), $"uid-{name}");
 
     private void Run(Func<Task> test) => SimulatedLoop.Run(time =>

@@ -150,6 +150,13 @@ public sealed class MemoryClusterStore : IClusterStore
         }
     }
 
+    /// <summary>Deletes a stream's events but not its head, as the deletion of its segments does.</summary>
+    public void LoseEvents(PersistenceId stream)
+    {
+        lock (_gate)
+            StreamOf(stream).Events.Clear();
+    }
+
     /// <summary>Gives the selected streams and leases the content that they have in another store. This takes and restores backups.</summary>
     public void CopyFrom(MemoryClusterStore source, Func<string, bool> isSelected)
     {
