@@ -80,6 +80,17 @@ public sealed class StateDirectory : IDisposable
             WriteSynced(ClusterStorePath, address);
     }
 
+    /// <summary>Whether this value of <c>--service-cidr</c> was accepted last. The journal can't tell, because it has the ServiceCIDRs' ranges too.</summary>
+    public bool HasAcceptedServiceCidrs(ImmutableArray<Cidr> cidrs) =>
+        File.Exists(ServiceCidrPath) && File.ReadAllText(ServiceCidrPath) == string.Join(',', cidrs);
+
+    /// <exception cref="IOException">The ranges can't be written.</exception>
+    public void SaveServiceCidrs(ImmutableArray<Cidr> cidrs)
+    {
+        if (!HasAcceptedServiceCidrs(cidrs))
+            WriteSynced(ServiceCidrPath, string.Join(',', cidrs));
+    }
+
     /// <summary>The VTEP addresses used last; empty before the first start.</summary>
     public ImmutableArray<IpAddress> LastVteps => File.Exists(VtepsPath)
         ? [.. File.ReadAllText(VtepsPath).Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
@@ -94,6 +105,8 @@ public sealed class StateDirectory : IDisposable
     }
 
     private string ClusterStorePath => System.IO.Path.Combine(Path, "cluster-store");
+
+    private string ServiceCidrPath => System.IO.Path.Combine(Path, "service-cidr");
 
     private string VtepsPath => System.IO.Path.Combine(Path, "vteps");
 

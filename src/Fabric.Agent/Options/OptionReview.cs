@@ -67,9 +67,7 @@ public sealed record OptionReview(NodeOptions Effective, ImmutableArray<string> 
     {
         var (before, desired) = (bridge.ServiceCidrs ?? [], Effective.ServiceCidrs);
         // Check only the Service ranges that the previous value covered. One that it lacked too is no reason to stop a rollout.
-        // Without the API server, the first range of each family counts. Later ones may come from ServiceCIDR objects, and stay in effect anyway.
-        var required = ranges ?? [.. before.DistinctBy(cidr => cidr.IsV6)];
-        var served = from range in required from old in before where old.Overlaps(range) select old.Contains(range) ? range : old;
+        var served = from range in ranges ?? before from old in before where old.Overlaps(range) select old.Contains(range) ? range : old;
         var lost = string.Join(',', served.Where(range => !desired.Any(c => c.Contains(range))));
         IpAddress[] nodes = [.. state.Tunnels.Values.SelectMany(t => t.Vteps).Concat(bridge.Vteps)
             .Where(a => desired.Any(c => c.Contains(a)) && !before.Any(c => c.Contains(a)))];

@@ -38,6 +38,8 @@ internal sealed class OptionGuard(NodeOptions desired, NodeProjection projection
     {
         _observed = new ObservedClusterSettings(confirmed?.Overlay, confirmed?.ServiceRanges ?? await ReadServiceRangesAsync(cancellationToken));
         _review = OptionReview.Of(desired, projection.State, _observed);
+        if (_review.Effective.ServiceCidrs == desired.ServiceCidrs)
+            TrySave("the value of --service-cidr", () => directory.SaveServiceCidrs(desired.ServiceCidrs));
         LogFaults();
         return _review.Effective;
     }
@@ -77,13 +79,18 @@ internal sealed class OptionGuard(NodeOptions desired, NodeProjection projection
     private void SaveStoreAddress()
     {
         _hasReadStore = true;
+        TrySave("the cluster store's address", () => directory.SaveClusterStore(desired.ClusterStore.ToString()));
+    }
+
+    private void TrySave(string what, Action save)
+    {
         try
         {
-            directory.SaveClusterStore(desired.ClusterStore.ToString());
+            save();
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            log.LogWarning("the cluster store's address could not be saved: {Reason}", e.Message);
+            log.LogWarning("{What} could not be saved: {Reason}", what, e.Message);
         }
     }
 
@@ -129,7 +136,7 @@ internal sealed class OptionGuard(NodeOptions desired, NodeProjection projection
     /// <returns>Null if the API server does not answer.</returns>
     private async Task<ImmutableArray<Cidr>?> ReadServiceRangesAsync(CancellationToken cancellationToken)
     {
-        if (api is null || !OptionReview.NarrowsServiceCidrs(desired, projection.State))
+        if (api is null || !OptionReview.NarrowsServiceCidrs(desired, projection.State) || directory.HasAcceptedServiceCidrs(desired.ServiceCidrs))
             return [];
         using var deadline = new CancellationTokenSource(ApiTimeout, time);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellationToken);

@@ -1,7 +1,15 @@
+using Fabric.Actors;
+using Fabric.Agent.Base;
 using Fabric.Agent.Options;
+using Fabric.Cluster.Tests;
+using Fabric.Contracts;
+using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
+using Fabric.Kubernetes;
 using Fabric.Messages;
+using Fabric.Node.Agent;
 using Fabric.Node.Tests.Kubernetes;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Fabric.Node.Tests;
 
@@ -61,6 +69,42 @@ public sealed class OptionReviewTests
         Assert.Single(OptionReview.Of(Parse("service-cidr=10.96.0.0/16,fd00:96::/112"), Running(), new ObservedClusterSettings()).Refusals);
         Assert.Empty(OptionReview.Of(Parse("service-cidr=10.96.0.0/11,fd00:96::/112"), Running(), new ObservedClusterSettings()).Refusals);
     }
+
+    [Theory]
+    [InlineData("10.96.0.0/16", "10.96.0.0/12")]
+    [InlineData("fd00:96::/112", "fd00:96::/108")]
+    [InlineData("10.96.0.0/16", "10.96.0.0/16,10.16.0.0/24,fd00:16::/112")]
+    public void Ranges_of_ServiceCIDRs_do_not_make_an_unchanged_option_need_the_api_server(string option, string routed) => SimulatedLoop.Run(async time =>
+    {
+        var folder = Directory.CreateTempSubdirectory("fabric-options-");
+        try
+        {
+            using var directory = StateDirectory.Open(folder.FullName);
+            Assert.True(await IsAcceptedAsync(option, before: option));
+
+            Assert.True(await IsAcceptedAsync(option, before: routed));
+
+            Assert.False(await IsAcceptedAsync("10.43.0.0/16", before: routed));
+            Assert.False(await IsAcceptedAsync("10.43.0.0/16", before: routed));
+            Assert.True(await IsAcceptedAsync(option, before: routed));
+
+            async Task<bool> IsAcceptedAsync(string value, string before)
+            {
+                var (journal, api, state) = (new MemoryJournal(), new ObservedApi(time), Running());
+                api.Faults.Enqueue(ApiFault.Unreachable);
+                var bridge = state.Bridge with { Configured = BridgeOf(Parse($"service-cidr={before}")) };
+                await journal.SaveSnapshotAsync(NodeStateSnapshot.Of(state with { Ordering = 1, Bridge = bridge, Ports = state.Ports.Clear() }), default);
+                var projection = new NodeProjection(journal, NodeEvents.Catalog, new HlcClock(time, default));
+                await projection.LoadAsync(default);
+                var guard = new OptionGuard(Parse($"service-cidr={value}"), projection, directory, api.Api, time, NullLogger<OptionGuard>.Instance);
+                return string.Join(',', (await guard.ReviewAsync(null, default)).ServiceCidrs) == value;
+            }
+        }
+        finally
+        {
+            folder.Delete(recursive: true);
+        }
+    }, TimeSpan.FromMinutes(1));
 
     [Theory]
     [InlineData("10.42.0.0/16", true)]
