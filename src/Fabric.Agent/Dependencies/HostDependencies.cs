@@ -33,12 +33,13 @@ public sealed class HostDependencies(NodeOptions options, StateDirectory directo
     public Task<ImmutableArray<IpAddress>?> ResolveStoreAsync(CancellationToken cancellationToken) => ResolveAsync(
         options.ClusterStore is ClusterStoreUri.Etcd etcd ? etcd.Options.Endpoints.Select(endpoint => endpoint.Host) : [], cancellationToken);
 
-    public ImmutableArray<IpAddress> ReadDefaultRouters() => Read<IpAddress>("routes", () =>
+    /// <remarks>Leaves the event loop, because a host with a routing daemon may have very many routes.</remarks>
+    public Task<ImmutableArray<IpAddress>> ReadDefaultRoutersAsync(CancellationToken cancellationToken) => Task.Run(() => Read<IpAddress>("routes", () =>
     {
         using var netlink = RouteNetlink.Open();
         var routes = netlink.ListRoutes(AddressFamily.InterNetwork).Concat(netlink.ListRoutes(AddressFamily.InterNetworkV6));
         return [.. routes.Where(route => route.Destination.PrefixLength == 0).Select(route => route.Gateway).OfType<IPAddress>().Select(AddressOf)];
-    });
+    }), cancellationToken);
 
     /// <inheritdoc cref="INodeDependencies.ReadContactedAsync"/>
     /// <param name="podCidrs">The host's connections to pods have their source in these, and don't count.</param>

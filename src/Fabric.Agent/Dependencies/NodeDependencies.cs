@@ -83,8 +83,9 @@ public sealed class NodeDependencies(
         while (true)
         {
             var (apiHosts, store) = (await reader.ResolveApiServerAsync(cancellationToken), await reader.ResolveStoreAsync(cancellationToken));
+            var routers = await reader.ReadDefaultRoutersAsync(cancellationToken);
             var (before, wasRead) = (Essential, _hasReadHost);
-            (_routers, _hasReadHost) = (reader.ReadDefaultRouters(), true);
+            (_routers, _hasReadHost) = (routers, true);
             Save(_controlPlane with { ApiHosts = apiHosts ?? _controlPlane.ApiHosts, Store = store ?? _controlPlane.Store });
             if (!wasRead || !before.SequenceEqual(Essential))
                 Changed.Raise();
