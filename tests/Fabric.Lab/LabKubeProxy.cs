@@ -34,6 +34,9 @@ public sealed class LabKubeProxy : IDisposable
     /// <summary>The pods' addresses, by which kube-proxy knows what comes from pods (<c>--cluster-cidr</c>).</summary>
     public (string V4, string V6) ClusterCidrs { get; init; } = ("10.244.0.0/16", "fd00:10:244::/48");
 
+    /// <summary>The node's IPv6 address with node ports in mode nftables; null if it has none.</summary>
+    public string? NodeAddressV6 { get; init; }
+
     /// <summary>The Services' addresses.</summary>
     public (string V4, string V6) ServiceCidrs { get; init; } = ("10.96.0.0/12", "fd00:10:96::/112");
 
@@ -48,7 +51,7 @@ public sealed class LabKubeProxy : IDisposable
             var (cluster, cidr) = v6 ? (ClusterCidrs.V6, ServiceCidrs.V6) : (ClusterCidrs.V4, ServiceCidrs.V4);
             if (_mode == KubeProxyMode.Nftables)
                 _network.Run(["nft", "-f", "-"], null,
-                    KubeProxyNftables.Render(services, _node, v6 ? null : _address, cluster, cidr, v6));
+                    KubeProxyNftables.Render(services, _node, v6 ? NodeAddressV6 : _address, cluster, cidr, v6));
             else
                 _network.Run([Restore(v6), "-w", "10"], null, KubeProxyIptables.Render(services, _node, cluster, v6));
         }

@@ -57,7 +57,7 @@ internal static class Shards
             .. ((string[])["Node", "Policy", "Service"]).Select(kind => new Part($"kernel-{kind.ToLowerInvariant()}-incidents", Minutes(20),
                 InGuest(EndToEnd, ClassSelection.Of($"Diagnosis/{kind}Incident")).WithKubernetes())),
             new("kernel-ip-pools", Minutes(15),
-                InGuest(EndToEnd, ClassSelection.Of("IpPools/PoolAgent", "IpPools/RoutedPool")).WithKubernetes()),
+                InGuest(EndToEnd, ClassSelection.Of("IpPools/PoolAgent", "IpPools/RoutedPool", "IpPools/LocalService")).WithKubernetes()),
             new("kernel-archive", Minutes(10), InGuest(EndToEnd, ClassSelection.Of("Archive/DeadNode")).WithKubernetes()),
             // The API server must be in the guest, because it connects to the history server.
             new("kernel-teams", Minutes(20), InGuest(EndToEnd, ClassSelection.Of("Archive/TeamIsolation")) with { KubernetesOption = "--api-server-inside" }),

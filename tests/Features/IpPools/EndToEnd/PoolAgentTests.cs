@@ -7,9 +7,19 @@ using Fabric.Lab;
 namespace Fabric.EndToEnd;
 
 /// <summary>Two dual-stack nodes with the store in the Kubernetes API. On the kernel datapath they encrypt strictly.</summary>
-public sealed class PoolLab() : KubernetesLab(2, isStore: true, ("cluster-cidr", "10.244.0.0/16,fd00:10:244::/48"), ("service-cidr", "10.96.0.0/12"),
-    ("remoting-address", ""), ("metrics-address", "127.0.0.1:9476"))
+public class PoolLab : KubernetesLab
 {
+    public PoolLab()
+        : this("10.96.0.0/12")
+    {
+    }
+
+    protected PoolLab(string serviceCidrs)
+        : base(2, isStore: true, ("cluster-cidr", "10.244.0.0/16,fd00:10:244::/48"), ("service-cidr", serviceCidrs), ("remoting-address", ""),
+            ("metrics-address", "127.0.0.1:9476"))
+    {
+    }
+
     protected override void Prepare(EndToEndNode node)
     {
         base.Prepare(node);
@@ -171,32 +181,6 @@ public sealed class PoolAgentTests(PoolLab lab) : IClassFixture<PoolLab>
             await RackLab.AwaitAnswerAsync(web.Sandbox.Namespace, clusterIp, 80, $"db-4 {web.AddressOf(isV6)}");
             Assert.Matches(@"^db-4 (10\.244\.|fd00:10:244:).*[.:]2$", await LabTraffic.AskAsync(db.Sandbox.Namespace, clusterIp, 80, within: RackLab.Long));
         }
-    });
-
-    [SkippableTheory]
-    [InlineData(KubeProxyMode.Nftables)]
-    [InlineData(KubeProxyMode.IptablesNft)]
-    [Trait("Tier", "all")]
-    [Trait("Datapath", "both")]
-    public Task Kube_proxy_serves_a_pools_pod_at_a_node_port_with_the_policy_Local(KubeProxyMode mode) => lab.TestAsync(async () =>
-    {
-        Skip.If(LabKubeProxy.Missing(mode) is not null, LabKubeProxy.Missing(mode));
-        await using var web = await PoolPod.StartAsync(lab, lab.First, "web-5");
-        await using var db = await PoolPod.StartAsync(lab, lab.Second, "db-5");
-        lab.Server.Apply("""
-            {apiVersion: v1, kind: Service, metadata: {name: local, namespace: default},
-             spec: {type: NodePort, clusterIP: 10.96.0.45, clusterIPs: [10.96.0.45], externalTrafficPolicy: Local,
-                    ports: [{name: tcp, port: 80, nodePort: 30045}, {name: udp, protocol: UDP, port: 80, nodePort: 30045}]}}
-            """);
-        using var proxy = new LabKubeProxy(lab.First.Lab, mode);
-        var endpoint = new KubeProxyEndpoint(db.AddressOf(false), RackLab.ServerPort, lab.Second.Lab.Name);
-        var tcp = new KubeProxyService("default/local:tcp", "10.96.0.45", 80, endpoint) { NodePort = 30_045, IsExternalLocal = true };
-        proxy.Program([tcp, tcp with { Name = "default/local:udp", Protocol = "udp" }]);
-
-        var (node, answer) = ($"{lab.First.Lab.Address}", $"db-5 {web.AddressOf(false)}");
-        await RackLab.AwaitAnswerAsync(web.Sandbox.Namespace, node, 30_045, answer);
-        await LabWait.UntilAsync(async () => await LabTraffic.AskDatagramAsync(web.Sandbox.Namespace, node, 30_045, bytes: 4_300) == answer,
-            "the node port answers a large datagram", RackLab.Long);
     });
 
     private async Task AwaitOutputAsync(string pattern, params string[] command)
