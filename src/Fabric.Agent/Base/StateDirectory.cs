@@ -94,7 +94,7 @@ public sealed class StateDirectory : IDisposable
     /// <summary>The VTEP addresses used last; empty before the first start.</summary>
     public ImmutableArray<IpAddress> LastVteps => File.Exists(VtepsPath)
         ? [.. File.ReadAllText(VtepsPath).Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
-            .Select(a => IpAddress.TryParse(a, CultureInfo.InvariantCulture, out var address) ? address : (IpAddress?)null).OfType<IpAddress>()]
+            .Select(IpAddress.ParseOrNull).OfType<IpAddress>()]
         : [];
 
     /// <exception cref="IOException">The addresses can't be written.</exception>

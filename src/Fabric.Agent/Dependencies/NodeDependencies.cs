@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Globalization;
 using Fabric.Actors;
 using Fabric.Agent.Base;
 using Fabric.Agent.Endpoints;
@@ -65,10 +64,7 @@ public sealed class NodeDependencies(
         select $"the pod network {cidr} contains {address}, {Essential[address]}, which only nodes can reach: move the pods to another range");
 
     private static ImmutableArray<IpAddress> AddressesOf(EndpointSliceObject slice) =>
-    [
-        .. (slice.Endpoints ?? []).SelectMany(endpoint => endpoint.Addresses ?? [])
-            .Select(text => IpAddress.TryParse(text, CultureInfo.InvariantCulture, out var address) ? address : (IpAddress?)null).OfType<IpAddress>(),
-    ];
+        [.. (slice.Endpoints ?? []).SelectMany(endpoint => endpoint.Addresses ?? []).Select(IpAddress.ParseOrNull).OfType<IpAddress>()];
 
     private void OnSlicesChanged()
     {

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Globalization;
 using Fabric.Datapath.Drivers;
 using Fabric.Kubernetes;
 using Fabric.Messages;
@@ -16,7 +15,7 @@ public static class NodeAddresses
     public static ImmutableArray<IpAddress> Of(NodeObject node) =>
     [
         .. (node.Status?.Addresses ?? []).Where(a => a.Type == "InternalIP")
-            .Select(a => IpAddress.TryParse(a.Address, CultureInfo.InvariantCulture, out var address) ? address : (IpAddress?)null)
+            .Select(a => IpAddress.ParseOrNull(a.Address))
             .OfType<IpAddress>(),
     ];
 

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Globalization;
 using Fabric.Actors;
 using Fabric.Kubernetes;
 using Fabric.Messages;
@@ -36,7 +35,7 @@ public sealed class OwnNode(IKubernetesApi api, NodeName node, TimeProvider time
         if (Current is null)
             return Fault is not null || _hasExisted ? null : $"the Node object {node} {(_informer.HasSynced ? "does not exist" : "has not been read")} yet";
         var assigned = Current.Spec?.PodCIDRs ?? [];
-        return inUse.All(cidr => assigned.Any(text => Cidr.TryParse(text, CultureInfo.InvariantCulture, out var parsed) && parsed == cidr)) ? null
+        return inUse.All(cidr => assigned.Any(text => Cidr.ParseOrNull(text) == cidr)) ? null
             : $"the Node object has {(assigned.IsEmpty ? "no pod CIDR" : $"the pod CIDR {string.Join(", ", assigned)}")}, "
                 + $"but this node still has {string.Join(", ", inUse)} of an earlier registration";
     }

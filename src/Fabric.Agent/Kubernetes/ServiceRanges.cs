@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Globalization;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 
@@ -35,5 +34,5 @@ public static class ServiceRanges
     }
 
     private static ImmutableArray<Cidr> Cidrs(IEnumerable<string> texts) =>
-        [.. texts.Select(t => Cidr.TryParse(t, CultureInfo.InvariantCulture, out var cidr) ? cidr : (Cidr?)null).OfType<Cidr>()];
+        [.. texts.Select(Cidr.ParseOrNull).OfType<Cidr>()];
 }

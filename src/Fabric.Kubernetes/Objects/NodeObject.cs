@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Globalization;
 using Fabric.Messages;
 
 namespace Fabric.Kubernetes;
@@ -14,7 +13,7 @@ public sealed record NodeObject(ObjectMeta Metadata, NodeSpec? Spec = null, Node
     public ImmutableArray<IpAddress> IpAddresses() =>
     [
         .. (Status?.Addresses ?? []).Where(a => a.Type is "InternalIP" or "ExternalIP")
-            .Select(a => IpAddress.TryParse(a.Address, CultureInfo.InvariantCulture, out var address) ? address : (IpAddress?)null).OfType<IpAddress>(),
+            .Select(a => IpAddress.ParseOrNull(a.Address)).OfType<IpAddress>(),
     ];
 
     /// <summary>With this taint an operator confirms that a node is shut down (Kubernetes, "Non-graceful node shutdown handling").</summary>

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Globalization;
 using System.Text.Json.Serialization;
 using Fabric.Messages;
 
@@ -97,7 +96,7 @@ public sealed record ServiceCidrObject(ObjectMeta Metadata, ServiceCidrSpec? Spe
     public bool IsDefault => Metadata.Name == "kubernetes";
 
     public ImmutableArray<Cidr> Ranges() =>
-        [.. (Spec?.Cidrs ?? []).Select(text => Cidr.TryParse(text, CultureInfo.InvariantCulture, out var cidr) ? cidr : (Cidr?)null).OfType<Cidr>()];
+        [.. (Spec?.Cidrs ?? []).Select(Cidr.ParseOrNull).OfType<Cidr>()];
 }
 
 public sealed record ServiceCidrSpec(ImmutableArray<string>? Cidrs = null);

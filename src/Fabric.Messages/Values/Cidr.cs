@@ -51,6 +51,8 @@ public readonly record struct Cidr : IComparable<Cidr>, IComparable, ITextValue<
         return new Cidr(At(offset), prefixLength);
     }
 
+    public static Cidr? ParseOrNull(string? text) => TryParse(text, null, out var result) ? result : null;
+
     public static Cidr Parse(ReadOnlySpan<char> s, IFormatProvider? provider = null) => TryParse(s, provider, out var result)
         ? result
         : throw new FormatException($"'{s}' is not a CIDR (ADDRESS/PREFIX with the host bits zero)");

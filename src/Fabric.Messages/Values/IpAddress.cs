@@ -87,6 +87,8 @@ public readonly struct IpAddress : IEquatable<IpAddress>, IComparable<IpAddress>
         _ => (0, (1UL << count) - 1),
     };
 
+    public static IpAddress? ParseOrNull(string? text) => TryParse(text, null, out var result) ? result : null;
+
     public static IpAddress Parse(ReadOnlySpan<char> s, IFormatProvider? provider = null) =>
         TryParse(s, provider, out var result) ? result : throw new FormatException($"'{s}' is not an IP address");
 

@@ -82,7 +82,7 @@ internal sealed class EvidenceServer(
         {
             if (PodInfoReader.IsTerminated(pod))
                 continue;
-            var addresses = (pod.Status?.PodIPs ?? []).Select(ip => IpAddress.TryParse(ip.Ip, null, out var address) ? address : (IpAddress?)null);
+            var addresses = (pod.Status?.PodIPs ?? []).Select(ip => IpAddress.ParseOrNull(ip.Ip));
             pods.Add(new ConnectionEnd(NodeName.TryParse(pod.Spec?.NodeName, null, out var node) ? node : null, $"{ObjectKey.Of(pod)}",
                 [.. addresses.OfType<IpAddress>()], Period.Since(pod.Metadata.CreationTimestamp ?? DateTimeOffset.MinValue)));
         }

@@ -82,7 +82,7 @@ internal sealed class TrustedResolvers : IAgentPart
     }
 
     private static IpAddress[] ClusterIpsOf(ServiceObject service) =>
-        [.. (service.Spec?.ClusterIPs ?? []).Select(text => IpAddress.TryParse(text, null, out var address) ? address : (IpAddress?)null).OfType<IpAddress>()];
+        [.. (service.Spec?.ClusterIPs ?? []).Select(IpAddress.ParseOrNull).OfType<IpAddress>()];
 
     private ImmutableArray<IpAddress> HostResolvers()
     {

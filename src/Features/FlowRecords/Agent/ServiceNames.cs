@@ -61,7 +61,7 @@ internal sealed class ServiceNames : IAgentPart
             string?[] texts =
                 [.. service.Spec?.ClusterIPs ?? [], .. service.Spec?.ExternalIPs ?? [], .. (service.Status?.LoadBalancer?.Ingress ?? []).Select(i => i.Ip)];
             return new ServiceIpsAndPorts(
-                [.. texts.Select(text => IpAddress.TryParse(text, null, out var address) ? address : (IpAddress?)null).OfType<IpAddress>()],
+                [.. texts.Select(IpAddress.ParseOrNull).OfType<IpAddress>()],
                 [.. (service.Spec?.Ports ?? []).Select(p => p.NodePort).OfType<int>()]);
         }
     }

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Globalization;
 using Fabric.Kubernetes;
 using Fabric.Kubernetes.Pods;
 using Fabric.Messages;
@@ -32,7 +31,7 @@ public static class ServiceReader
             : Addresses([.. (service.Status?.LoadBalancer?.Ingress ?? []).Where(i => i.IpMode != "Proxy").Select(i => i.Ip).OfType<string>().Distinct()]);
 
     private static ImmutableArray<IpAddress> Addresses(ImmutableArray<string>? texts) =>
-        [.. (texts ?? []).Select(t => IpAddress.TryParse(t, CultureInfo.InvariantCulture, out var address) ? address : (IpAddress?)null).OfType<IpAddress>()];
+        [.. (texts ?? []).Select(IpAddress.ParseOrNull).OfType<IpAddress>()];
 
     private static ImmutableArray<NamedPort> Ports(ImmutableArray<ServicePort>? ports) => [.. (ports ?? []).Select(ToNamedPort).OfType<NamedPort>()];
 

@@ -67,7 +67,7 @@ internal sealed class FrrSessions(TimeProvider time)
         {
             var output = await bgpd.ShowAsync($"show bgp {(isV6 ? "ipv6" : "ipv4")} unicast neighbors {neighbor.Key} routes json", cancellationToken);
             prefixes.AddRange((Parse(output, FrrJson.Default.FrrRoutes).Routes?.Keys.AsEnumerable() ?? [])
-                .Select(text => Cidr.TryParse(text, null, out var prefix) ? prefix : (Cidr?)null).OfType<Cidr>());
+                .Select(Cidr.ParseOrNull).OfType<Cidr>());
         }
         return [.. prefixes.Order().Take(BgpSession.MaxLearned)];
     }

@@ -33,7 +33,7 @@ internal static class EgressAddressReader
             fault = e.Message;
         }
         return new EgressClaim(new ObjectRef(EgressAddressObject.Resource.Kind, "", meta.Name!, meta.Uid!, meta.ResourceVersion!),
-            [.. (egress.Status?.Addresses ?? []).Select(Parse).OfType<IpAddress>()], meta.Generation ?? 0, pods)
+            [.. (egress.Status?.Addresses ?? []).Select(IpAddress.ParseOrNull).OfType<IpAddress>()], meta.Generation ?? 0, pods)
         {
             HasFabricClass = true,
             RequestedAddresses = requested,
@@ -47,7 +47,7 @@ internal static class EgressAddressReader
         var addresses = ImmutableArray.CreateBuilder<IpAddress>();
         foreach (var (index, text) in texts.Index())
         {
-            if (Parse(text) is not { } address)
+            if (IpAddress.ParseOrNull(text) is not { } address)
                 throw new FormatException(string.Create(CultureInfo.InvariantCulture, $"spec.addresses[{index}] must be an address, not '{text}'"));
             if (addresses.Any(a => a.IsV6 == address.IsV6))
                 throw new FormatException($"spec.addresses must have at most one {address.Family} address, not {string.Join(" and ", texts)}");
@@ -64,6 +64,4 @@ internal static class EgressAddressReader
         var pods = SelectorText.Write(spec.PodSelector ?? new ObjectSelector(), "spec.podSelector");
         return $"pods{(pods.Length > 0 ? $" {pods}" : "")}{(namespaces.Length > 0 ? $" in namespaces {namespaces}" : "")}";
     }
-
-    private static IpAddress? Parse(string? text) => IpAddress.TryParse(text, CultureInfo.InvariantCulture, out var address) ? address : null;
 }

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Globalization;
 using Fabric.Actors;
 using Fabric.Agent.Base;
 using Fabric.Datapath.Reconcile;
@@ -33,11 +32,11 @@ internal sealed class LocalServiceWatch(
         await TaskGroup.RunAsync(token => [_services.RunAsync(token), _services.Changed.SubscribeAsync(OnChanged, token)], cancellationToken);
     }
 
-    internal static ImmutableArray<LocalFrontend> FrontendsOf(ServiceObject service)
+    private static ImmutableArray<LocalFrontend> FrontendsOf(ServiceObject service)
     {
         if (service.Spec is not { ExternalTrafficPolicy: "Local" } spec)
             return [];
-        ImmutableArray<Cidr> ranges = [.. (spec.LoadBalancerSourceRanges ?? []).Select(ParseRange).OfType<Cidr>()];
+        ImmutableArray<Cidr> ranges = [.. (spec.LoadBalancerSourceRanges ?? []).Select(text => Cidr.ParseOrNull(text.Trim())).OfType<Cidr>()];
         var balancerIps = Parse((service.Status?.LoadBalancer?.Ingress ?? []).Select(ingress => ingress.Ip));
         var frontends = new List<LocalFrontend>();
         foreach (var port in spec.Ports ?? [])
@@ -57,10 +56,7 @@ internal sealed class LocalServiceWatch(
 
     private static bool IsNeeded(NodeState state) => !state.IpPools.Pools.IsEmpty && state.ProxyScope != ServiceScope.All;
 
-    private static Cidr? ParseRange(string text) => Cidr.TryParse(text.Trim(), CultureInfo.InvariantCulture, out var cidr) ? cidr : null;
-
-    private static IEnumerable<IpAddress> Parse(IEnumerable<string?> texts) =>
-        texts.Select(text => IpAddress.TryParse(text, CultureInfo.InvariantCulture, out var address) ? address : (IpAddress?)null).OfType<IpAddress>();
+    private static IEnumerable<IpAddress> Parse(IEnumerable<string?> texts) => texts.Select(IpAddress.ParseOrNull).OfType<IpAddress>();
 
     private void OnChanged()
     {

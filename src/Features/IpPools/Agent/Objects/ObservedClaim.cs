@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Globalization;
 using System.Text;
 using Fabric.Kubernetes;
 using Fabric.Messages;
@@ -25,7 +24,7 @@ internal sealed record ObservedClaim(PodIPClaimObject Object, ClaimRequest Reque
     /// <summary>The request for the addresses in the status. A claim that is restored from a backup gets these again.</summary>
     public ClaimRequest RequestWithStatusAddresses => Request with
     {
-        Addresses = [.. Request.Addresses.Concat((Object.Status?.Addresses ?? []).Select(Parse).OfType<IpAddress>()).DistinctBy(address => address.IsV6)],
+        Addresses = OnePerFamily(Request.Addresses.Concat((Object.Status?.Addresses ?? []).Select(IpAddress.ParseOrNull).OfType<IpAddress>())),
     };
 
     public bool HasReferenceTo(ClaimOwner owner) => Object.Metadata.OwnerReferences?.Any(reference => reference.Uid == owner.Uid) == true;
@@ -38,7 +37,7 @@ internal sealed record ObservedClaim(PodIPClaimObject Object, ClaimRequest Reque
     public static ObservedClaim Of(PodIPClaimObject claim)
     {
         var texts = claim.Spec?.Addresses ?? [];
-        ImmutableArray<IpAddress> addresses = [.. texts.Select(Parse).OfType<IpAddress>().DistinctBy(address => address.IsV6)];
+        var addresses = OnePerFamily(texts.Select(IpAddress.ParseOrNull).OfType<IpAddress>());
         var fault = addresses.Length == texts.Length ? null
             : $"spec.addresses must be IP addresses without a prefix length, at most one of each family, not '{string.Join("', '", texts)}'";
         var owner = ParseOwner(claim.Metadata.Annotations?.GetValueOrDefault(CreatedForAnnotation));
@@ -47,10 +46,10 @@ internal sealed record ObservedClaim(PodIPClaimObject Object, ClaimRequest Reque
 
     public static ObjectKey ParseKey(string key) => new(key[..key.IndexOf('/')], key[(key.IndexOf('/') + 1)..]);
 
+    private static ImmutableArray<IpAddress> OnePerFamily(IEnumerable<IpAddress> addresses) => [.. addresses.DistinctBy(address => address.IsV6)];
+
     private static ClaimOwner? ParseOwner(string? text) => text is { Length: <= MaxCreatedForLength } && Ascii.IsValid(text)
         && text.Split('/', StringSplitOptions.RemoveEmptyEntries) is [_, .., ClaimOwner.PodKind or ClaimOwner.StatefulSetKind, var name, var uid] parts
         ? new ClaimOwner(string.Join('/', parts[..^3]), parts[^3], name, uid)
         : null;
-
-    private static IpAddress? Parse(string? text) => IpAddress.TryParse(text, CultureInfo.InvariantCulture, out var address) ? address : null;
 }

@@ -33,10 +33,10 @@ internal static class ServiceRequestReader
         var wantsAddress = spec?.Type == LoadBalancerType && spec.LoadBalancerClass is null or "" or Class;
         if (!wantsAddress && ingress.IsEmpty)
             return null;
-        var addresses = ingress.Select(i => Parse(i.Ip)).ToList();
+        var addresses = ingress.Select(i => IpAddress.ParseOrNull(i.Ip)).ToList();
         var claim = new AddressClaim(
             new ObjectRef(ServiceObject.Resource.Kind, meta.Namespace!, meta.Name!, meta.Uid!, meta.ResourceVersion!),
-            wantsAddress ? [.. (spec!.ClusterIPs ?? []).Select(Parse).OfType<IpAddress>().Select(a => a.IsV6).Distinct()] : [],
+            wantsAddress ? [.. (spec!.ClusterIPs ?? []).Select(IpAddress.ParseOrNull).OfType<IpAddress>().Select(a => a.IsV6).Distinct()] : [],
             [.. addresses.OfType<IpAddress>()], [])
         {
             HasFabricClass = wantsAddress && spec!.LoadBalancerClass == Class,
@@ -55,14 +55,14 @@ internal static class ServiceRequestReader
         var (field, text) = annotation is var (name, value) ? ($"the annotation {name}", value) : ("spec.loadBalancerIP", spec.LoadBalancerIP ?? "");
         // kube-vip has no sharing key: Services that request the same address share it. The unspecified address requests any one, by DHCP.
         var isKubeVip = annotation?.Name == KubeVipAddresses;
-        if (isKubeVip && text.Split(',', StringSplitOptions.TrimEntries).All(part => Parse(part)?.Bits == 0))
+        if (isKubeVip && text.Split(',', StringSplitOptions.TrimEntries).All(part => IpAddress.ParseOrNull(part)?.Bits == 0))
             (isKubeVip, text) = (false, "");
         if ((FirstAnnotation(meta, s_sharingKeys)?.Value ?? (isKubeVip ? KubeVipAddresses : null)) is { } key)
             claim = claim with { Sharing = new AddressSharing(key, claim.Ports) };
         var requested = ImmutableArray.CreateBuilder<IpAddress>();
         foreach (var part in text.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries))
         {
-            if (Parse(part) is not { } address || requested.Any(w => w.IsV6 == address.IsV6))
+            if (IpAddress.ParseOrNull(part) is not { } address || requested.Any(w => w.IsV6 == address.IsV6))
                 return claim with { Fault = $"{field} must be an address, or one of each family, not '{Truncate(text)}'" };
             if (!claim.Families.Contains(address.IsV6))
                 return claim with { Fault = $"{field} asks for {address}, but the Service has no {address.Family} ClusterIP" };
@@ -85,8 +85,6 @@ internal static class ServiceRequestReader
     [
         .. (spec.Ports ?? []).Select(p => string.Create(CultureInfo.InvariantCulture, $"{p.Protocol ?? "TCP"}/{p.Port}")).Order(StringComparer.Ordinal),
     ];
-
-    private static IpAddress? Parse(string? text) => IpAddress.TryParse(text, CultureInfo.InvariantCulture, out var address) ? address : null;
 
     private static string Truncate(string text) => text.Length <= 80 ? text : $"{text[..79]}…";
 }
