@@ -5,7 +5,7 @@ using System.Security.Cryptography.X509Certificates;
 namespace Fabric.Actors;
 
 /// <summary>Loads a TLS client certificate.</summary>
-internal static class ClientCertificate
+public static class ClientCertificate
 {
     /// <param name="certificates">The client's certificate, followed by any intermediate CA certificates, in PEM format.</param>
     /// <param name="key">The private key in PEM format.</param>

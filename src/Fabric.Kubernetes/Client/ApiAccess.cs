@@ -126,10 +126,7 @@ internal sealed class ApiAccess : IDisposable
                     ? context.PlaintextStream : new RepeatedHeaderStream(context.PlaintextStream, loaded.Headers));
             }
             if (authorities is not null)
-            {
-                handler.SslOptions.RemoteCertificateValidationCallback =
-                    (_, certificate, chain, errors) => TrustedAuthorities.IsTrusted(authorities, certificate, chain, errors);
-            }
+                handler.SslOptions.RemoteCertificateValidationCallback = new TrustedAuthorities(authorities).VerifyServer;
         };
         return new k8s.Kubernetes(configuration);
     }

@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Security;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
+using Fabric.Actors;
 
 namespace Fabric.Remoting;
 
@@ -10,40 +11,35 @@ internal static class TlsHandshake
 {
     /// <exception cref="RefusedException">The peer is not an agent of this cluster, or the handshake timed out.</exception>
     public static Task<SslStream> AcceptAsync(Stream plain, TlsTransportSetup setup, CancellationToken cancellationToken) =>
-        RunAsync(plain, setup, peer: null, (tls, validate, token) =>
-        {
-            var credentials = setup.Certificates.Current;
-            return tls.AuthenticateAsServerAsync(new SslServerAuthenticationOptions
+        RunAsync(plain, setup, peer: null, (tls, identity, policy, validate, token) =>
+            tls.AuthenticateAsServerAsync(new SslServerAuthenticationOptions
             {
-                ServerCertificateContext = credentials.Certificate,
+                ServerCertificateContext = identity,
                 ClientCertificateRequired = true,
                 EnabledSslProtocols = SslProtocols.Tls13,
                 // Session resumption would skip validating the certificate, which may have expired since.
                 AllowTlsResume = false,
-                CertificateChainPolicy = CreateChainPolicy(credentials, setup.Certificates.Now),
+                CertificateChainPolicy = policy,
                 RemoteCertificateValidationCallback = validate,
-            }, token);
-        }, cancellationToken);
+            }, token), cancellationToken);
 
     /// <param name="host">The address that the other side's certificate must name.</param>
     /// <exception cref="RefusedException">The peer is not this cluster's agent at that address, or the handshake timed out.</exception>
     public static Task<SslStream> ConnectAsync(Stream plain, IPAddress host, TlsTransportSetup setup, CancellationToken cancellationToken) =>
-        RunAsync(plain, setup, host, (tls, validate, token) =>
-        {
-            var credentials = setup.Certificates.Current;
-            return tls.AuthenticateAsClientAsync(new SslClientAuthenticationOptions
+        RunAsync(plain, setup, host, (tls, identity, policy, validate, token) =>
+            tls.AuthenticateAsClientAsync(new SslClientAuthenticationOptions
             {
                 TargetHost = host.ToString(),
-                ClientCertificateContext = credentials.Certificate,
+                ClientCertificateContext = identity,
                 EnabledSslProtocols = SslProtocols.Tls13,
                 AllowTlsResume = false,
-                CertificateChainPolicy = CreateChainPolicy(credentials, setup.Certificates.Now),
+                CertificateChainPolicy = policy,
                 RemoteCertificateValidationCallback = validate,
-            }, token);
-        }, cancellationToken);
+            }, token), cancellationToken);
 
     private static async Task<SslStream> RunAsync(Stream plain, TlsTransportSetup setup, IPAddress? peer,
-        Func<SslStream, RemoteCertificateValidationCallback, CancellationToken, Task> authenticate, CancellationToken cancellationToken)
+        Func<SslStream, SslStreamCertificateContext, X509ChainPolicy, RemoteCertificateValidationCallback, CancellationToken, Task> authenticate,
+        CancellationToken cancellationToken)
     {
         using var deadline = new CancellationTokenSource(setup.Limits.HandshakeTimeout);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellationToken);
@@ -51,11 +47,14 @@ internal static class TlsHandshake
         var tls = new SslStream(plain, leaveInnerStreamOpen: false);
         try
         {
-            await authenticate(tls, (_, certificate, _, errors) =>
+            var credentials = setup.Certificates.Current;
+            var trust = new TrustedAuthorities(credentials.Trusted, setup.Certificates.Now);
+            await authenticate(tls, credentials.Certificate, trust.CreatePolicy(), (_, certificate, chain, errors) =>
             {
-                if (errors != SslPolicyErrors.None)
+                var isTrusted = trust.FindFault(isServer: peer is not null, certificate, chain, errors) is null;
+                if (!isTrusted)
                     refusal = certificate is null ? ConnectionRefusal.NoCertificate : ConnectionRefusal.ForeignCertificate;
-                return errors == SslPolicyErrors.None;
+                return isTrusted;
             }, linked.Token);
             return tls;
         }
@@ -68,19 +67,5 @@ internal static class TlsHandshake
             setup.Certificates.OnHandshakeFailed(refusal, peer);
             throw new RefusedException(refusal, e);
         }
-    }
-
-    private static X509ChainPolicy CreateChainPolicy(Credentials credentials, DateTimeOffset now)
-    {
-        var policy = new X509ChainPolicy
-        {
-            TrustMode = X509ChainTrustMode.CustomRootTrust,
-            // Short certificate lifetimes replace revocation.
-            RevocationMode = X509RevocationMode.NoCheck,
-            DisableCertificateDownloads = true,
-            VerificationTime = now.UtcDateTime,
-        };
-        policy.CustomTrustStore.AddRange(credentials.Trusted);
-        return policy;
     }
 }

@@ -50,7 +50,7 @@ internal static class EtcdTransport
         {
             ClientCertificateContext = certificate,
             RemoteCertificateValidationCallback = options.CaFile is not { } ca ? null
-                : (_, server, chain, errors) => TrustedAuthorities.IsTrusted(LoadCertificates(ca), server, chain, errors),
+                : (sender, server, chain, errors) => new TrustedAuthorities(LoadCertificates(ca)).VerifyServer(sender, server, chain, errors),
         },
     };
 
