@@ -96,7 +96,7 @@ internal sealed class ArchiveBenchmark(Results results, int rounds)
         for (var now = start.AddSeconds(10); now < ended || segments.Count < 3; now = now.AddSeconds(10))
             segments.Add((await export.ReadNextAsync(new NodeIdentity(Gone, [], []), now, default))!);
         var uploads = segments.FindAll(segment => !segment.Id.IsSelfContained);
-        var growth = uploads.GroupBy(segment => SegmentId.HourOf(segment.Id.From)).Sum(hour => Segment.Merge([.. hour]).Bytes.Length);
+        var growth = uploads.GroupBy(segment => SegmentId.HourOf(segment.Id.From)).Sum(hour => Segment.TryMerge([.. hour])!.Bytes.Length);
         var (state, flows) = (24 * segments[0].Bytes.Length, growth * TimeSpan.FromDays(1).TotalSeconds / (10 * uploads.Count));
         results.Add(new ResultRow("  storage for a day: its state", "MiB", state / Mebi, null, null, "", null));
         results.Add(new ResultRow($"  storage for a day: {s_pods} flows", "MiB", flows / Mebi, null, null, "", null));
@@ -147,7 +147,7 @@ internal sealed class ArchiveBenchmark(Results results, int rounds)
     {
         const int Steps = 30;
         var options = new ArchiveOptions(BenchHistoryServer.Url, null, server.Tls.Agent, default);
-        var agents = Enumerable.Range(0, 5 * s_nodes).Select(_ => new ServerConnection(options, null)).ToList();
+        var agents = Enumerable.Range(0, 5 * s_nodes).Select(_ => new ServerConnection(options, null, TimeProvider.System)).ToList();
         var (start, before) = (SegmentId.HourOf(DateTimeOffset.UtcNow).AddHours(-1), server.Process.ProcessorTime);
         for (var step = 0; step <= Steps; step++)
         {

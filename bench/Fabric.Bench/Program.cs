@@ -56,6 +56,7 @@ var benchmarks = new (string Name, bool NeedsLab, Func<Results, Task> Run)[]
     ("cluster", true, results => LargeClusterBenchmark.RunAsync(results, nodes, rounds)),
     ("memory", true, results => MemoryBenchmark.RunAsync(results, rounds)),
     ("diagnosis", true, results => DiagnosisBenchmark.RunAsync(results, rounds)),
+    ("archive-year", false, results => new ArchiveYearBenchmark(results).RunAsync()),
     ("archive", true, results => new ArchiveBenchmark(results, rounds).RunAsync()),
     ("churn", true, ChurnBenchmark.RunAsync),
     ("compare", true, results => build is null

@@ -4,13 +4,13 @@ using System.Threading.RateLimiting;
 using Fabric.Archive;
 using Fabric.Messages;
 using Microsoft.AspNetCore.Http;
-using Microsoft.Extensions.Logging;
 
 namespace Fabric.HistoryServer;
 
 /// <summary>Serves <see cref="ArchiveRoutes"/> to authenticated agents, which upload and read segments (time slices of a node's history).</summary>
-internal sealed partial class ArchiveApi(SegmentCatalog catalog, SegmentReceiver receiver, NodeIndex index, Maintenance maintenance, ServerMetrics metrics,
-    TimeProvider time, ILogger<ArchiveApi> log) : IDisposable
+/// <param name="nodes">Null if any agent may upload any node's history.</param>
+internal sealed class ArchiveApi(IObjectStore store, SegmentCatalog catalog, SegmentReceiver receiver, NodeIndex index, Maintenance maintenance,
+    ServerHealth health, ServerMetrics metrics, RefusalLog refusals, TimeProvider time, NodeAuthorizer? nodes = null) : IDisposable
 {
     /// <summary>Bounds the memory of concurrent uploads: each takes one permit per MiB, rounded up.</summary>
     private readonly ConcurrencyLimiter _uploads = new(new ConcurrencyLimiterOptions { PermitLimit = 2 * (Segment.MaxBytes >> 20), QueueLimit = 2000 });
@@ -18,13 +18,15 @@ internal sealed partial class ArchiveApi(SegmentCatalog catalog, SegmentReceiver
     /// <summary>Reads have their own limit, so that queries still run while all nodes upload a backlog.</summary>
     private readonly ConcurrencyLimiter _reads = new(new ConcurrencyLimiterOptions { PermitLimit = 8, QueueLimit = 256 });
 
-    /// <summary>Rate-limits warnings, because a storage outage fails every agent's upload.</summary>
-    private readonly FixedWindowRateLimiter _warnings = new(new FixedWindowRateLimiterOptions { PermitLimit = 5, Window = TimeSpan.FromMinutes(1) });
-
+    private readonly MemoryBudget _downloads = new(2 * (Segment.MaxBytes >> 20));
     private volatile IpAddress[] _lastUploaders = [];
+    private long _lastUploadTicks;
 
     /// <summary>The underlay addresses of the last few nodes that have uploaded, the newest first.</summary>
     public IEnumerable<IpAddress> LastUploaders => _lastUploaders;
+
+    /// <summary>When an agent last tried to upload.</summary>
+    public DateTimeOffset LastUploadAt => new(Volatile.Read(ref _lastUploadTicks), TimeSpan.Zero);
 
     /// <summary>Sends an error in the format of the agents' admin API, or aborts the response if it has started.</summary>
     public static Task WriteErrorAsync(HttpContext context, ArchiveException error)
@@ -59,8 +61,10 @@ internal sealed partial class ArchiveApi(SegmentCatalog catalog, SegmentReceiver
         }
         catch (ArchiveException e)
         {
-            if (e.Status >= HttpStatusCode.InternalServerError && _warnings.AttemptAcquire().IsAcquired)
-                RequestFailed(e.Message);
+            if (isUpload)
+                refusals.RecordUpload(context.Features.Get<SegmentId>(), context.Connection.RemoteIpAddress, e.Message);
+            else if (e.Status >= HttpStatusCode.InternalServerError)
+                refusals.RecordFailure(e.Message);
             var isStorageError = isDispatched && e.Status >= HttpStatusCode.InternalServerError;
             await WriteErrorAsync(context, hidesErrors && isStorageError ? new ArchiveException(e.Status, "the history server can't read its storage") : e);
         }
@@ -71,7 +75,7 @@ internal sealed partial class ArchiveApi(SegmentCatalog catalog, SegmentReceiver
     {
         _uploads.Dispose();
         _reads.Dispose();
-        _warnings.Dispose();
+        _downloads.Dispose();
     }
 
     private static ArchiveException Invalid(HttpRequest request, string name, string expected) =>
@@ -83,6 +87,20 @@ internal sealed partial class ArchiveApi(SegmentCatalog catalog, SegmentReceiver
     private static string ParsePrefix(HttpRequest request) => $"{request.Query["prefix"]}" is var prefix && IndexTerms.IsValid(prefix)
         ? prefix
         : throw Invalid(request, "prefix", "pods/NAMESPACE/NAME or addresses/ADDRESS, with _ for each dot and colon");
+
+    private static async Task<Segment> ReadSegmentAsync(HttpRequest request, CancellationToken cancellationToken)
+    {
+        try
+        {
+            var bytes = new byte[request.ContentLength!.Value];
+            await request.Body.ReadExactlyAsync(bytes, cancellationToken);
+            return Segment.Parse(bytes, Segment.MaxUploadedHeaderBytes);
+        }
+        catch (Exception e) when (e is InvalidDataException or IOException)
+        {
+            throw new ArchiveException(HttpStatusCode.BadRequest, $"the segment is refused: {e.Message}", e);
+        }
+    }
 
     private DateTimeOffset? ParseTime(HttpRequest request, string name)
     {
@@ -97,7 +115,7 @@ internal sealed partial class ArchiveApi(SegmentCatalog catalog, SegmentReceiver
         var (since, until) = (ParseTime(request, "since"), ParseTime(request, "until"));
         return (request.Method, request.Path.Value) switch
         {
-            ("PUT", ArchiveRoutes.Segment) => ReceiveAsync(request, cancellationToken),
+            ("PUT", ArchiveRoutes.Segment) => WriteAsync(ReceiveAsync(request, cancellationToken), json.UploadReceipt),
             ("GET", ArchiveRoutes.Segment) => SendAsync(context, cancellationToken),
             ("GET", ArchiveRoutes.Position) => WriteAsync(receiver.ReadPositionAsync(ParseNode(request), cancellationToken), json.UploadPosition),
             ("GET", ArchiveRoutes.Nodes) => WriteAsync(catalog.ListNodesAsync(since, until, cancellationToken), json.NodeList),
@@ -109,32 +127,26 @@ internal sealed partial class ArchiveApi(SegmentCatalog catalog, SegmentReceiver
         async Task WriteAsync<T>(Task<T> result, JsonTypeInfo<T> type) => await context.Response.WriteAsJsonAsync(await result, type, null, cancellationToken);
     }
 
-    private async Task ReceiveAsync(HttpRequest request, CancellationToken cancellationToken)
+    private async Task<UploadReceipt> ReceiveAsync(HttpRequest request, CancellationToken cancellationToken)
     {
-        try
-        {
-            var bytes = new byte[request.ContentLength!.Value];
-            await request.Body.ReadExactlyAsync(bytes, cancellationToken);
-            var segment = Segment.Parse(bytes);
-            var node = segment.Header.Identity;
-            _lastUploaders = [.. node.Addresses.Where(address => !node.PodCidrs.Any(cidr => cidr.Contains(address))).Take(1).Union(_lastUploaders).Take(3)];
-            await receiver.StoreAsync(segment, cancellationToken);
-            maintenance.OnSegmentStored(segment.Id);
-        }
-        catch (Exception e) when (e is InvalidDataException or IOException)
-        {
-            throw new ArchiveException(HttpStatusCode.BadRequest, $"the segment is refused: {e.Message}", e);
-        }
+        Volatile.Write(ref _lastUploadTicks, time.GetUtcNow().UtcTicks);
+        var segment = await ReadSegmentAsync(request, cancellationToken);
+        request.HttpContext.Features.Set(segment.Id);
+        var token = $"{request.Headers.Authorization}".Split(' ', 2) is ["Bearer", { Length: > 0 } bearer] ? bearer : null;
+        await (nodes?.AuthorizeAsync(segment.Id.Node, token, cancellationToken) ?? Task.CompletedTask);
+        var node = segment.Header.Identity;
+        _lastUploaders = [.. node.Addresses.Where(address => !node.PodCidrs.Any(cidr => cidr.Contains(address))).Take(1).Union(_lastUploaders).Take(3)];
+        await receiver.StoreAsync(segment, cancellationToken);
+        maintenance.OnSegmentStored(segment.Id);
+        return new UploadReceipt(health.Faults);
     }
 
     private async Task SendAsync(HttpContext context, CancellationToken cancellationToken)
     {
         var id = SegmentId.Parse($"{context.Request.Query["key"]}") ?? throw Invalid(context.Request, "key", "a segment's key");
-        var bytes = await catalog.ReadAsync(id, cancellationToken) ?? throw new ArchiveException(HttpStatusCode.NotFound, $"{id.Key} does not exist");
+        using var memory = _downloads.Open();
+        var bytes = await store.GetAsync(id.Key, cancellationToken, memory) ?? throw new ArchiveException(HttpStatusCode.NotFound, $"{id.Key} does not exist");
         (context.Response.ContentType, context.Response.ContentLength) = ("application/octet-stream", bytes.Length);
         await context.Response.Body.WriteAsync(bytes, cancellationToken);
     }
-
-    [LoggerMessage(1, LogLevel.Warning, "a request failed: {Reason}")]
-    private partial void RequestFailed(string reason);
 }

@@ -9,20 +9,26 @@ internal sealed class ServerMetrics
     private readonly Counter _requests, _failures, _queries, _refusals;
     private readonly Gauge _available;
 
-    public ServerMetrics(ArchiveRetention retention, TimeProvider time)
+    public ServerMetrics(IObjectStore store, ArchiveRetention retention, ServerHealth health, TimeProvider time)
     {
         var factory = Metrics.WithCustomRegistry(_registry);
         _requests = factory.CreateCounter("fabric_history_server_requests_total", "Requests by method and HTTP status.", "method", "code");
-        _failures = factory.CreateCounter("fabric_history_server_maintenance_failures_total", "Failed merges and rounds of retention.", "task");
+        _failures = factory.CreateCounter("fabric_history_server_maintenance_failures_total", "Failed runs of a background task.", "task");
         _queries = factory.CreateCounter("fabric_history_server_questions_total", "Queries by namespace-scoped and cluster-wide users.", "scope");
         _refusals = factory.CreateCounter("fabric_history_server_refused_questions_total", "Rejected or aborted user queries, by HTTP status.", "code");
         _available = factory.CreateGauge("fabric_history_server_api_available", "1 if users can query history through the API server.");
         var size = factory.CreateGauge("fabric_history_server_stored_bytes", "The size of all segments.");
         var age = factory.CreateGauge("fabric_history_server_retained_seconds", "The age of the oldest stored hour of history.");
+        var failing = factory.CreateGauge("fabric_history_server_maintenance_failing", "1 while a background task keeps failing.", "task");
+        var s3Requests = factory.CreateCounter("fabric_history_server_s3_requests_total", "Requests to the bucket, without retries.", "operation");
         _registry.AddBeforeCollectCallback(() =>
         {
             size.Set(retention.UsedBytes);
             age.Set((time.GetUtcNow() - retention.Oldest)?.TotalSeconds ?? 0);
+            foreach (var job in Job.All)
+                failing.WithLabels(job.Name).Set(health.FaultOf(job) is null ? 0 : 1);
+            foreach (var (operation, count) in store.ReadStatus().Requests)
+                s3Requests.WithLabels(operation).IncTo(count);
         });
     }
 
@@ -34,7 +40,7 @@ internal sealed class ServerMetrics
 
     public void SetApiAvailable(bool isAvailable) => _available.Set(isAvailable ? 1 : 0);
 
-    public void CountMaintenanceFailure(string job) => _failures.WithLabels(job).Inc();
+    public void CountMaintenanceFailure(Job job) => _failures.WithLabels(job.Name).Inc();
 
     public Task WriteAsync(Stream output, CancellationToken cancellationToken) => _registry.CollectAndExportAsTextAsync(output, cancellationToken);
 }

@@ -5,13 +5,16 @@ using Fabric.Messages;
 namespace Fabric.HistoryServer;
 
 /// <summary>Finds and reads segments, the uploaded time slices of a node's history. It caches nothing, so all replicas agree.</summary>
-internal sealed class SegmentCatalog(IObjectStore store, TimeProvider time) : ISegmentSource
+internal sealed class SegmentCatalog(IObjectStore store, TimeProvider time) : ISegmentSource, IDisposable
 {
     /// <summary>The maximum number of concurrent storage requests per operation.</summary>
     public const int Parallelism = 16;
 
     /// <summary>For a shorter range, trying each hour is cheaper than listing those that exist.</summary>
     private static readonly TimeSpan s_shortRange = TimeSpan.FromDays(1);
+
+    /// <summary>After a restart, all agents ask for their newest segment's header at once.</summary>
+    private readonly MemoryBudget _headerReads = new(Segment.MaxBytes >> 20);
 
     /// <summary>Oldest first, without the segments that are contained in another one.</summary>
     public static List<StoredSegment> WithoutCovered(IEnumerable<StoredSegment> segments)
@@ -67,21 +70,23 @@ internal sealed class SegmentCatalog(IObjectStore store, TimeProvider time) : IS
         var segments = WithoutCovered(all.Where(segment => !(segment.Id.From > until)));
         foreach (var newest in segments.AsEnumerable().Reverse())
         {
-            if (await TryReadAsync(newest.Id, cancellationToken) is { } intact)
-                return new SegmentList([.. segments], intact.Header.Identity);
+            if (await TryReadHeaderAsync(newest.Id, cancellationToken) is { } intact)
+                return new SegmentList([.. segments], intact.Identity);
         }
         return new SegmentList([.. segments], null);
     }
 
-    /// <summary>All segments of an hour, including those contained in another one.</summary>
+    /// <summary>All segments of an hour, node by node, including those contained in another one.</summary>
     /// <param name="node">Null for all.</param>
-    public async Task<List<StoredSegment>> ListHourAsync(NodeName? node, DateTimeOffset hour, CancellationToken cancellationToken) =>
-    [
-        .. from found in await store.ListAsync(SegmentId.FolderOf(hour) + (node is null ? "" : $"{node}/"), cancellationToken)
-           let id = SegmentId.Parse(found.Key)
-           where id is not null
-           select new StoredSegment(id, found.SizeBytes),
-    ];
+    public IAsyncEnumerable<StoredSegment> EnumerateHourAsync(NodeName? node, DateTimeOffset hour, CancellationToken cancellationToken) =>
+        from found in store.ListAsync(SegmentId.FolderOf(hour) + (node is null ? "" : $"{node}/"), cancellationToken)
+        let id = SegmentId.Parse(found.Key)
+        where id is not null
+        select new StoredSegment(id, found.SizeBytes);
+
+    /// <summary>A node's segments of an hour, including those contained in another one.</summary>
+    public async Task<List<StoredSegment>> ListHourAsync(NodeName node, DateTimeOffset hour, CancellationToken cancellationToken) =>
+        await EnumerateHourAsync(node, hour, cancellationToken).ToListAsync(cancellationToken);
 
     /// <returns>Null if the node has none.</returns>
     public async Task<SegmentId?> FindLastAsync(NodeName node, CancellationToken cancellationToken)
@@ -100,6 +105,15 @@ internal sealed class SegmentCatalog(IObjectStore store, TimeProvider time) : IS
     public Task<byte[]?> ReadAsync(SegmentId id, CancellationToken cancellationToken) => store.GetAsync(id.Key, cancellationToken);
 
     /// <returns>Null if it is gone or damaged.</returns>
-    public async Task<Segment?> TryReadAsync(SegmentId id, CancellationToken cancellationToken) =>
-        await ReadAsync(id, cancellationToken) is { } bytes ? Segment.TryParse(id, bytes, out _) : null;
+    public async Task<SegmentHeader?> TryReadHeaderAsync(SegmentId id, CancellationToken cancellationToken) =>
+        (await ReadHeaderAsync(id, cancellationToken)).Header;
+
+    /// <returns>Whether the segment exists, and its header if it is intact.</returns>
+    public async Task<(bool Exists, SegmentHeader? Header)> ReadHeaderAsync(SegmentId id, CancellationToken cancellationToken)
+    {
+        using var memory = _headerReads.Open();
+        return await store.GetAsync(id.Key, cancellationToken, memory) is { } bytes ? (true, Segment.TryParse(id, bytes, out _)?.Header) : (false, null);
+    }
+
+    public void Dispose() => _headerReads.Dispose();
 }

@@ -8,9 +8,15 @@ namespace Fabric.HistoryServer;
 /// It writes the result before it deletes the parts, and deletes only what a stored segment covers. So it may be killed at any step, and two replicas may
 /// merge the same hour.
 /// </remarks>
-internal sealed class SegmentMerger(IObjectStore store, SegmentCatalog catalog)
+internal sealed class SegmentMerger(IObjectStore store, SegmentCatalog catalog) : IDisposable
 {
+    /// <summary>Larger segments are left as they are. A merge takes up to four times the size of its parts.</summary>
+    private const int MaxBatchBytes = 16 << 20;
+
     private static readonly TimeSpan s_interval = TimeSpan.FromMinutes(5);
+
+    /// <summary>For the parts of all merges that run at a time.</summary>
+    private readonly MemoryBudget _memory = new(MaxBatchBytes >> 20);
 
     /// <summary>Whether a merge is due after an upload: the segment ends an hour, or reaches into the next interval.</summary>
     /// <remarks>Intervals count from the start of the node's series (its unbroken sequence of segments), so nodes are merged at different times.</remarks>
@@ -20,26 +26,61 @@ internal sealed class SegmentMerger(IObjectStore store, SegmentCatalog catalog)
     /// <exception cref="InvalidDataException">A segment has an invalid record.</exception>
     public async Task MergeAsync(NodeName node, DateTimeOffset hour, CancellationToken cancellationToken)
     {
-        var (stored, batch) = (await catalog.ListHourAsync(node, hour, cancellationToken), new List<Segment>());
-        foreach (var (id, size) in SegmentCatalog.WithoutCovered(stored))
+        var stored = await catalog.ListHourAsync(node, hour, cancellationToken);
+        foreach (var batch in Batches(SegmentCatalog.WithoutCovered(stored)))
         {
-            if (batch is [.., var last] && (!id.Follows(last.Id) || batch.Sum(part => part.Bytes.Length) + size > Segment.MaxBytes / 2))
-                await ReplaceAsync(batch, stored, cancellationToken);
-            // A damaged segment is kept, so that query results can report it.
-            if (await catalog.TryReadAsync(id, cancellationToken) is { } segment)
-                batch.Add(segment);
+            if (batch is [var only] && !stored.Exists(other => other != only && only.Id.Covers(other.Id)))
+                continue;
+            using var memory = _memory.Open();
+            await memory.ResizeAsync(batch.Sum(part => part.SizeBytes), cancellationToken);
+            var parts = new List<Segment>();
+            foreach (var (id, _) in batch)
+            {
+                // A damaged segment is kept, so that query results can report it.
+                if (await catalog.ReadAsync(id, cancellationToken) is { } bytes && Segment.TryParse(id, bytes, out _) is { } part)
+                {
+                    parts.Add(part);
+                    continue;
+                }
+                await ReplaceAsync(parts, stored, cancellationToken);
+                parts.Clear();
+            }
+            await ReplaceAsync(parts, stored, cancellationToken);
         }
-        await ReplaceAsync(batch, stored, cancellationToken);
     }
 
-    private async Task ReplaceAsync(List<Segment> batch, List<StoredSegment> stored, CancellationToken cancellationToken)
+    public void Dispose() => _memory.Dispose();
+
+    /// <summary>Groups segments that follow each other.</summary>
+    private static List<List<StoredSegment>> Batches(List<StoredSegment> segments)
     {
-        if (batch.Count == 0)
+        var (batches, bytes) = (new List<List<StoredSegment>>(), 0L);
+        foreach (var segment in segments)
+        {
+            bytes += segment.SizeBytes;
+            if (batches is not [.., [.., var last]] || !segment.Id.Follows(last.Id) || bytes > MaxBatchBytes)
+            {
+                batches.Add([]);
+                bytes = segment.SizeBytes;
+            }
+            batches[^1].Add(segment);
+        }
+        return batches;
+    }
+
+    private async Task ReplaceAsync(List<Segment> parts, List<StoredSegment> stored, CancellationToken cancellationToken)
+    {
+        if (parts.Count == 0)
             return;
-        var merged = batch is [var only] ? only : Segment.Merge(batch);
-        if (batch.Count > 1)
+        if ((parts is [var only] ? only : Segment.TryMerge(parts)) is not { } merged)
+        {
+            await ReplaceAsync(parts[..(parts.Count / 2)], stored, cancellationToken);
+            await ReplaceAsync(parts[(parts.Count / 2)..], stored, cancellationToken);
+            return;
+        }
+
+        if (parts.Count > 1)
             await store.PutAsync(merged.Id.Key, merged.Bytes, cancellationToken);
         await store.DeleteAsync(stored.Select(part => part.Id).Where(id => id != merged.Id && merged.Id.Covers(id)).Select(id => id.Key), cancellationToken);
-        batch.Clear();
     }
 }

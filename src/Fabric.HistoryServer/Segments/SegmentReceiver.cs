@@ -14,11 +14,11 @@ internal sealed class SegmentReceiver(IObjectStore store, SegmentCatalog catalog
     {
         if (await catalog.FindLastAsync(node, cancellationToken) is not { } id)
             return new UploadPosition(null, retention.Cutoff);
-        var bytes = await catalog.ReadAsync(id, cancellationToken) ?? throw new ArchiveException(HttpStatusCode.Conflict, $"{id.Key} has just been merged");
+        var (exists, last) = await catalog.ReadHeaderAsync(id, cancellationToken);
+        if (!exists)
+            throw new ArchiveException(HttpStatusCode.Conflict, $"{id.Key} has just been merged");
         // A damaged segment can't be continued, so the agent starts a new series (an unbroken sequence of segments).
-        return Segment.TryParse(id, bytes, out _) is { } last
-            ? new UploadPosition(last.Header, retention.Cutoff)
-            : new UploadPosition(null, id.To > retention.Cutoff ? id.To : retention.Cutoff);
+        return new UploadPosition(last, last is null && id.To > retention.Cutoff ? id.To : retention.Cutoff);
     }
 
     /// <summary>Stores a segment durably. Idempotent.</summary>

@@ -1,4 +1,6 @@
+using System.Collections.Concurrent;
 using System.Net;
+using System.Runtime.CompilerServices;
 using Amazon.Runtime;
 using Amazon.S3;
 using Amazon.S3.Model;
@@ -9,99 +11,150 @@ namespace Fabric.HistoryServer;
 /// <summary>Keeps the history server's archive in a bucket of S3 or a compatible server.</summary>
 internal sealed class S3Store : IObjectStore
 {
-    private const int MaxKeysPerDelete = 1000;
+    private const int MaxKeysPerDelete = 1000, MaxParallelDeletes = 8;
 
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(20);
 
-    private readonly AmazonS3Client _client;
+    private readonly ConcurrentDictionary<string, long> _requests = [];
+    private readonly CompatibleS3Client _client;
     private readonly string _bucket, _root;
+    private volatile bool _isVersioned, _deletesSingly;
 
     /// <param name="location">s3://BUCKET[/PREFIX].</param>
     /// <param name="endpoint">Null for Amazon's.</param>
     public S3Store(Uri location, Uri? endpoint, string region, AWSCredentials credentials)
     {
-        var config = new AmazonS3Config
-        {
-            // Agents and commands retry their requests themselves.
-            MaxErrorRetry = 1,
-            // Not all compatible servers know the newer checksums, and each archived segment file has its own.
-            RequestChecksumCalculation = RequestChecksumCalculation.WHEN_REQUIRED,
-            ResponseChecksumValidation = ResponseChecksumValidation.WHEN_REQUIRED,
-        };
-        if (endpoint is null)
-            config.RegionEndpoint = Amazon.RegionEndpoint.GetBySystemName(region);
-        else
-            (config.ServiceURL, config.AuthenticationRegion, config.ForcePathStyle) = ($"{endpoint}", region, true);
-        (_client, _bucket) = (new AmazonS3Client(credentials, config), location.Host);
+        (_client, _bucket) = (new CompatibleS3Client(credentials, endpoint, region), location.Host);
         _root = Uri.UnescapeDataString(location.AbsolutePath).Trim('/') is { Length: > 0 } prefix ? $"{prefix}/" : "";
     }
 
-    public Task PutAsync(string key, byte[] content, CancellationToken cancellationToken) => RunAsync($"write {key}", token => _client.PutObjectAsync(
-        new PutObjectRequest { BucketName = _bucket, Key = _root + key, InputStream = new MemoryStream(content), UseChunkEncoding = false }, token),
-        cancellationToken);
+    public async Task PutAsync(string key, byte[] content, CancellationToken cancellationToken, string? obsoleteKey = null)
+    {
+        var request = new PutObjectRequest { BucketName = _bucket, Key = _root + key, InputStream = new MemoryStream(content), UseChunkEncoding = false };
+        var response = await RunAsync("PutObject", $"write {key}", token => _client.PutObjectAsync(request, token), cancellationToken);
+        _isVersioned = response.VersionId is not (null or "" or "null");
+    }
 
-    public Task<byte[]?> GetAsync(string key, CancellationToken cancellationToken) => RunAsync($"read {key}", async token =>
+    public Task<byte[]?> GetAsync(string key, CancellationToken cancellationToken, MemoryBudget.Reservation? memory = null) =>
+        RunAsync("GetObject", $"read {key}", token => ReadAsync(key, memory, token), cancellationToken);
+
+    public IAsyncEnumerable<StoredObject> ListAsync(string prefix, CancellationToken cancellationToken) => ListPagesAsync(prefix, null, cancellationToken)
+        .SelectMany(page => page.S3Objects ?? []).Select(found => new StoredObject(found.Key[_root.Length..], found.Size ?? 0));
+
+    public async Task<List<string>> ListFoldersAsync(string folder, CancellationToken cancellationToken) => await ListPagesAsync(folder, "/", cancellationToken)
+        .SelectMany(page => page.CommonPrefixes ?? []).Select(found => found[(_root.Length + folder.Length)..^1]).ToListAsync(cancellationToken);
+
+    public async Task DeleteAsync(IEnumerable<string> keys, CancellationToken cancellationToken)
+    {
+        foreach (var batch in keys.Chunk(MaxKeysPerDelete))
+        {
+            if (!_deletesSingly && await TryDeleteAtOnceAsync(batch, cancellationToken))
+                continue;
+            await Parallel.ForEachAsync(batch, new ParallelOptions { MaxDegreeOfParallelism = MaxParallelDeletes, CancellationToken = cancellationToken },
+                async (key, token) => await RunAsync("DeleteObject", $"delete {key}", deadline => DeleteIfExistsAsync(key, deadline), token));
+            _deletesSingly = true;
+        }
+    }
+
+    public async Task DeleteFolderAsync(string folder, CancellationToken cancellationToken)
+    {
+        await foreach (var batch in ListAsync(folder, cancellationToken).Select(found => found.Key).Chunk(MaxKeysPerDelete))
+            await DeleteAsync(batch, cancellationToken);
+    }
+
+    public StoreStatus ReadStatus() => new(IsVersioned: _isVersioned) { Requests = [.. _requests] };
+
+    public void Dispose() => _client.Dispose();
+
+    private static string Describe(Exception failure) => failure switch
+    {
+        OperationCanceledException => $"timed out after {s_timeout.TotalSeconds:0} s",
+        DeleteObjectsException { Response.DeleteErrors: [var first, ..] } => $"{first.Code}: {first.Message}",
+        // For example why STS has refused the role, or why TLS has failed.
+        AmazonClientException or HttpRequestException when failure.InnerException is { } cause => $"{failure.Message}: {Describe(cause)}",
+        _ => failure.Message,
+    };
+
+    private async Task<byte[]?> ReadAsync(string key, MemoryBudget.Reservation? memory, CancellationToken cancellationToken)
     {
         try
         {
-            using var response = await _client.GetObjectAsync(_bucket, _root + key, token);
-            using var content = new MemoryStream();
-            await response.ResponseStream.CopyToAsync(content, token);
-            return (byte[]?)content.ToArray();
+            using var response = await _client.GetObjectAsync(_bucket, _root + key, cancellationToken);
+            // A proxy may send the object in chunks, without a length.
+            var length = (int)Math.Clamp(response.ContentLength, 0, Segment.MaxBytes);
+            await (memory?.ResizeAsync(length, cancellationToken) ?? Task.CompletedTask);
+            using var content = new MemoryStream(length);
+            await response.ResponseStream.CopyToAsync(content, cancellationToken);
+            return content.Length == content.Capacity ? content.GetBuffer() : content.ToArray();
         }
         catch (AmazonS3Exception e) when (e.ErrorCode == "NoSuchKey")
         {
             return null;
         }
-    }, cancellationToken);
+    }
 
-    public Task<List<StoredObject>> ListAsync(string prefix, CancellationToken cancellationToken) => ListAsync(
-        prefix, null, page => page.S3Objects?.Select(found => new StoredObject(found.Key[_root.Length..], found.Size ?? 0)), cancellationToken);
-
-    public Task<List<string>> ListFoldersAsync(string folder, CancellationToken cancellationToken) =>
-        ListAsync(folder, "/", page => page.CommonPrefixes?.Select(found => found[(_root.Length + folder.Length)..^1]), cancellationToken);
-
-    public async Task DeleteAsync(IEnumerable<string> keys, CancellationToken cancellationToken)
+    /// <returns>False if the server lacks this operation, as some compatible ones do.</returns>
+    private async Task<bool> TryDeleteAtOnceAsync(string[] keys, CancellationToken cancellationToken)
     {
-        foreach (var batch in keys.Select(key => new KeyVersion { Key = _root + key }).Chunk(MaxKeysPerDelete))
+        var request = new DeleteObjectsRequest { BucketName = _bucket, Objects = [.. keys.Select(key => new KeyVersion { Key = _root + key })], Quiet = true };
+        try
         {
-            var request = new DeleteObjectsRequest { BucketName = _bucket, Objects = [.. batch], Quiet = true };
-            await RunAsync("delete objects", token => _client.DeleteObjectsAsync(request, token), cancellationToken);
+            await RunAsync("DeleteObjects", "delete objects", token => _client.DeleteObjectsAsync(request, token), cancellationToken);
+            return true;
+        }
+        catch (ArchiveException e) when (e.InnerException is AmazonS3Exception
+            { StatusCode: HttpStatusCode.BadRequest or HttpStatusCode.MethodNotAllowed or HttpStatusCode.NotImplemented })
+        {
+            return false;
+        }
+        catch (ArchiveException e) when (e.InnerException is DeleteObjectsException partial
+            && partial.Response.DeleteErrors.TrueForAll(error => error.Code == "NoSuchKey"))
+        {
+            return true;
         }
     }
 
-    public async Task DeleteFolderAsync(string folder, CancellationToken cancellationToken) =>
-        await DeleteAsync((await ListAsync(folder, cancellationToken)).Select(found => found.Key), cancellationToken);
-
-    public void Dispose() => _client.Dispose();
-
-    private async Task<List<T>> ListAsync<T>(
-        string prefix, string? delimiter, Func<ListObjectsV2Response, IEnumerable<T>?> select, CancellationToken cancellationToken)
+    private async Task<bool> DeleteIfExistsAsync(string key, CancellationToken cancellationToken)
     {
-        var (request, all) = (new ListObjectsV2Request { BucketName = _bucket, Prefix = _root + prefix, Delimiter = delimiter }, new List<T>());
+        try
+        {
+            await _client.DeleteObjectAsync(_bucket, _root + key, cancellationToken);
+            return true;
+        }
+        catch (AmazonS3Exception e) when (e.ErrorCode == "NoSuchKey")
+        {
+            return false;
+        }
+    }
+
+    private async IAsyncEnumerable<ListObjectsV2Response> ListPagesAsync(
+        string prefix, string? delimiter, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        var request = new ListObjectsV2Request { BucketName = _bucket, Prefix = _root + prefix, Delimiter = delimiter };
         do
         {
-            var page = await RunAsync($"list {prefix}", token => _client.ListObjectsV2Async(request, token), cancellationToken);
-            all.AddRange(select(page) ?? []);
+            var page = await RunAsync("ListObjectsV2", $"list {prefix}", token => _client.ListObjectsV2Async(request, token), cancellationToken);
+            yield return page;
             request.ContinuationToken = page.IsTruncated == true ? page.NextContinuationToken : null;
         }
         while (request.ContinuationToken is not null);
-        return all;
     }
 
-    private async Task<T> RunAsync<T>(string operation, Func<CancellationToken, Task<T>> send, CancellationToken cancellationToken)
+    /// <param name="operation">Its name in the S3 API.</param>
+    /// <param name="action">What it does, for an error message.</param>
+    private async Task<T> RunAsync<T>(string operation, string action, Func<CancellationToken, Task<T>> send, CancellationToken cancellationToken)
     {
+        _requests.AddOrUpdate(operation, 1, (_, count) => count + 1);
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         deadline.CancelAfter(s_timeout);
         try
         {
             return await send(deadline.Token);
         }
-        catch (Exception e) when (!cancellationToken.IsCancellationRequested
-            && e is AmazonServiceException or AmazonClientException or HttpRequestException or IOException or TimeoutException or OperationCanceledException)
+        // The SDK lets through whatever its transport, its XML parser and its credential providers throw.
+        catch (Exception e) when (!cancellationToken.IsCancellationRequested)
         {
-            var reason = e is OperationCanceledException ? $"timed out after {s_timeout.TotalSeconds:0} s" : e.Message;
-            throw new ArchiveException(HttpStatusCode.ServiceUnavailable, $"it can't {operation} in the bucket {_bucket}: {reason}", e);
+            throw new ArchiveException(HttpStatusCode.ServiceUnavailable, $"it can't {action} in the bucket {_bucket}: {Describe(e)}", e);
         }
     }
 }

@@ -10,7 +10,7 @@ namespace Fabric.HistoryServer;
 
 /// <summary>Forwards admin requests to an agent, which refuses those that would change something. Thread-safe.</summary>
 /// <remarks>Any agent can answer for any node. The proxy tries the agent on the server's own node first, then those that last uploaded history.</remarks>
-internal sealed partial class AgentProxy(ServerOptions server, UserApiOptions options, ArchiveApi archive, ILogger<AgentProxy> log) : IDisposable
+internal sealed partial class AgentProxy(ArchiveTls tls, UserApiOptions options, ArchiveApi archive, ILogger<AgentProxy> log) : IDisposable
 {
     /// <summary>Stays below an agent's limit of 64 connections.</summary>
     private const int MaxConnections = 48;
@@ -72,7 +72,7 @@ internal sealed partial class AgentProxy(ServerOptions server, UserApiOptions op
         catch (Exception e) when (e is HttpRequestException or OperationCanceledException && !cancellationToken.IsCancellationRequested)
         {
             throw new ArchiveException(HttpStatusCode.ServiceUnavailable,
-                $"the history server reaches no agent at port {options.Agent.Port}; tell the cluster's administrators: {ArchiveTls.DescribeFailure(e)}", e);
+                $"the history server reaches no agent at port {options.Agent.Port}; tell the cluster's administrators: {tls.DescribeFailure(e)}", e);
         }
 
         // An error about a parameter repeats only the user's own input.
@@ -95,7 +95,7 @@ internal sealed partial class AgentProxy(ServerOptions server, UserApiOptions op
             try
             {
                 var address = new DnsEndPoint(hosts[i], options.Agent.Port);
-                return await ArchiveTls.ConnectAsync(address, server.TlsFolder, ArchiveTls.AgentName, s_handshakeTimeout, cancellationToken);
+                return await tls.ConnectAsync(address, ArchiveTls.AgentName, s_handshakeTimeout, cancellationToken);
             }
             catch (Exception e) when (e is SocketException or IOException or OperationCanceledException && i + 1 < hosts.Count)
             {

@@ -1,5 +1,6 @@
+using System.Net.Security;
 using System.Text;
-using System.Text.Json.Serialization;
+using Fabric.Actors;
 using Fabric.Archive;
 using Fabric.Kubernetes;
 using Fabric.Messages;
@@ -8,18 +9,28 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.HistoryServer;
 
-/// <summary>Keeps the server's APIService registered, and reloads the API server's front proxy settings.</summary>
-/// <remarks>The Helm chart can't manage the APIService, because the leader of the node agents deletes it when the history server is unavailable.</remarks>
-internal sealed partial class ApiRegistration(IKubernetesApi api, ServerOptions options, ServerMetrics metrics, TimeProvider time, ILogger<ApiRegistration> log)
-    : BackgroundService
+/// <summary>Keeps the server's APIService registered while something would remove it after the server's death, and reloads the front proxy settings.</summary>
+/// <remarks>
+/// Kubernetes deletes no namespace while an APIService is unavailable. The agents' leader deletes it then, which is why the Helm chart can't manage it. The
+/// server withdraws it when the agents are gone or about to go (docs/decisions/0045-access-for-teams.md).
+/// </remarks>
+internal sealed partial class ApiRegistration(
+    IKubernetesApi api, ArchiveTls tls, AgentPresence agents, ServerMetrics metrics, TimeProvider time, ILogger<ApiRegistration> log) : BackgroundService
 {
-    private static readonly TimeSpan s_interval = TimeSpan.FromSeconds(5);
+    /// <summary>Kubernetes waits 5 s before it empties a deleted namespace, which ends the server's credentials.</summary>
+    private static readonly TimeSpan s_namespaceInterval = TimeSpan.FromSeconds(2);
+
+    private static readonly TimeSpan s_interval = TimeSpan.FromSeconds(5), s_stopTimeout = TimeSpan.FromSeconds(3), s_stopInterval = TimeSpan.FromSeconds(0.25);
 
     /// <summary>Backoff for registering again, because an unreachable APIService delays the deletion of namespaces.</summary>
     private readonly Backoff _backoff = new(TimeSpan.FromSeconds(40), TimeSpan.FromMinutes(30));
 
     private volatile FrontProxy? _frontProxy;
-    private DateTimeOffset _nextRegistrationAt;
+    private DateTimeOffset _nextRegistrationAt, _nextReconcileAt;
+    private bool _hasRegistered;
+
+    /// <summary>Why the last connection to the API's port was refused, if that was after the API was last available.</summary>
+    private volatile string? _refusal;
 
     /// <summary>The last reported fault; null while the API is available. It starts empty, so that the first success is logged too.</summary>
     private string? _fault = "";
@@ -27,56 +38,108 @@ internal sealed partial class ApiRegistration(IKubernetesApi api, ServerOptions 
     /// <summary>Null until it has been read.</summary>
     public FrontProxy? FrontProxy => _frontProxy;
 
-    protected override async Task ExecuteAsync(CancellationToken stoppingToken)
+    /// <exception cref="IOException">The certificates or the front proxy's CA are not available.</exception>
+    public SslServerAuthenticationOptions CreateTlsOptions(Action<string> onRefused) =>
+        _frontProxy?.TlsOptions(tls, reason => onRefused(_refusal = reason)) ?? throw new IOException("the front-proxy CA has not been loaded yet");
+
+    /// <summary>Withdraws the APIService if no other replica serves it.</summary>
+    public override async Task StopAsync(CancellationToken cancellationToken)
+    {
+        await base.StopAsync(cancellationToken);
+        using var deadline = new CancellationTokenSource(s_stopTimeout, time);
+        try
+        {
+            // The API server needs a moment to notice that the Service has lost this pod.
+            ApiServiceObject? service;
+            while ((service = await ApiServiceObject.FindAsync(api, deadline.Token)) is { Available.Status: "True" })
+                await Task.Delay(s_stopInterval, time, deadline.Token);
+            await WithdrawAsync(service, "the last replica stops", cancellationToken);
+        }
+        catch (Exception e) when (e is KubernetesException or OperationCanceledException)
+        {
+            // Another replica serves it, or it is left to the agents and to its owner.
+        }
+    }
+
+    protected override Task ExecuteAsync(CancellationToken stoppingToken) =>
+        TaskGroup.RunAsync(token => [agents.RunAsync(token), RepeatAsync(token)], stoppingToken);
+
+    private async Task RepeatAsync(CancellationToken cancellationToken)
     {
         while (true)
         {
             try
             {
-                await ReconcileAsync(stoppingToken);
+                await ReconcileAsync(cancellationToken);
             }
-            catch (Exception e) when (e is KubernetesException or IOException or UnauthorizedAccessException)
+            // Any exception that left a background service would stop the server.
+            catch (Exception e) when (!cancellationToken.IsCancellationRequested)
             {
                 ReportAvailability(e.Message);
             }
 
-            await Task.Delay(s_interval, time, stoppingToken);
+            await Task.Delay(s_namespaceInterval, time, cancellationToken);
         }
     }
 
     private async Task ReconcileAsync(CancellationToken cancellationToken)
     {
+        var ownNamespace = await api.GetAsync(NamespaceObject.Resource, null, KubernetesTarget.DefaultNamespace, cancellationToken);
+        var obstacle = ownNamespace.Metadata.DeletionTimestamp is not null ? $"the namespace {KubernetesTarget.DefaultNamespace} is being deleted"
+            : agents.AreAgentsGone ? $"no agent has uploaded or answered for {AgentPresence.Timeout.TotalSeconds:0} s"
+            : null;
+        if (obstacle is not null)
+        {
+            await WithdrawAsync(await ApiServiceObject.FindAsync(api, cancellationToken), obstacle, cancellationToken);
+        }
+        else if (time.GetUtcNow() >= _nextReconcileAt)
+        {
+            _nextReconcileAt = time.GetUtcNow() + s_interval;
+            await KeepRegisteredAsync(cancellationToken);
+        }
+    }
+
+    private async Task KeepRegisteredAsync(CancellationToken cancellationToken)
+    {
         _frontProxy = await FrontProxy.ReadAsync(api, cancellationToken);
-        var caBundle = Convert.ToBase64String(await File.ReadAllBytesAsync(Path.Combine(options.TlsFolder, "ca.crt"), cancellationToken));
+        var caBundle = Convert.ToBase64String(await File.ReadAllBytesAsync(Path.Combine(tls.Folder, "ca.crt"), cancellationToken));
         var service = await ApiServiceObject.FindAsync(api, cancellationToken);
-        if (service is null ? time.GetUtcNow() >= _nextRegistrationAt : service.Spec?.CaBundle != caBundle)
+        // Apply it once in any case, because an earlier version has set another owner.
+        if (service is null ? time.GetUtcNow() >= _nextRegistrationAt : service.Spec?.CaBundle != caBundle || !_hasRegistered)
         {
             await RegisterAsync(caBundle, cancellationToken);
-            _nextRegistrationAt = time.GetUtcNow() + _backoff.Next();
+            (_nextRegistrationAt, _hasRegistered) = (time.GetUtcNow() + _backoff.Next(), true);
         }
         else if (service?.Available is { Status: "True" })
         {
             _backoff.Reset();
-            _nextRegistrationAt = default;
+            (_nextRegistrationAt, _refusal) = (default, null);
             ReportAvailability(null);
         }
         else if (service?.Available is { } condition)
         {
-            ReportAvailability($"the API server must reach port {HistoryApi.Port} of the Service {ArchiveTls.ServerName}: {condition.Message}");
+            ReportAvailability(DescribeUnavailability(condition));
         }
     }
 
-    /// <summary>Applies the APIService. Its owner is the Helm chart's ClusterRole, so Kubernetes deletes it when the server is uninstalled.</summary>
+    /// <summary>The API server's own message says only that its request has failed.</summary>
+    private string DescribeUnavailability(ObjectCondition condition)
+    {
+        var own = tls.FindFirstToExpire();
+        return TrustedAuthorities.FindValidityFault(own, time.GetUtcNow()) is { } fault ? $"the certificate '{own.Subject}' in {tls.Folder} {fault}"
+            : _refusal is { } refusal ? $"a client of port {HistoryApi.Port} was refused, probably the API server with its --proxy-client-cert-file: {refusal}"
+            : $"the API server must reach port {HistoryApi.Port} of the Service {ArchiveTls.ServerName}: {condition.Message}";
+    }
+
     private async Task RegisterAsync(string caBundle, CancellationToken cancellationToken)
     {
-        var (kind, name) = (ClusterRoleObject.Resource, ArchiveTls.ServerName);
-        var owner = await api.GetAsync(kind, null, name, cancellationToken);
+        var (owner, name) = (await ApiServiceOwner.FindAsync(api, cancellationToken), ArchiveTls.ServerName);
         var manifest = $$"""
             apiVersion: {{ApiServiceObject.Resource.ApiVersion}}
             kind: APIService
             metadata:
               name: {{HistoryApi.ServiceName}}
-              ownerReferences: [{apiVersion: {{kind.ApiVersion}}, kind: {{kind.Kind}}, name: {{name}}, uid: "{{owner.Metadata.Uid}}"}]
+              ownerReferences: [{apiVersion: {{owner.ApiVersion}}, kind: {{owner.Kind}}, name: "{{owner.Name}}", uid: "{{owner.Uid}}"}]
             spec:
               group: {{HistoryApi.Group}}
               version: {{HistoryApi.Version}}
@@ -87,6 +150,13 @@ internal sealed partial class ApiRegistration(IKubernetesApi api, ServerOptions 
             """;
         await api.PatchAsync(ApiServiceObject.Resource, null, HistoryApi.ServiceName,
             new ApiPatch.Apply(Encoding.UTF8.GetBytes(manifest), name, Force: true), null, cancellationToken);
+    }
+
+    private async Task WithdrawAsync(ApiServiceObject? service, string reason, CancellationToken cancellationToken)
+    {
+        if (service is not null)
+            await api.DeleteAsync(ApiServiceObject.Resource, null, HistoryApi.ServiceName, new DeletePreconditions(service.Metadata.Uid), cancellationToken);
+        ReportAvailability($"it is withdrawn, because {reason}");
     }
 
     private void ReportAvailability(string? fault)
@@ -105,14 +175,3 @@ internal sealed partial class ApiRegistration(IKubernetesApi api, ServerOptions 
     [LoggerMessage(2, LogLevel.Warning, "the history API is unavailable: {Reason}")]
     private partial void LogUnavailable(string reason);
 }
-
-/// <summary>A ClusterRole, of which only the uid is read.</summary>
-internal sealed record ClusterRoleObject(ObjectMeta Metadata) : IApiObject
-{
-    public static ResourceKind<ClusterRoleObject> Resource { get; } =
-        new("rbac.authorization.k8s.io", "v1", "ClusterRole", "clusterroles", IsNamespaced: false, ClusterRoleJson.Default.ClusterRoleObject);
-}
-
-[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase)]
-[JsonSerializable(typeof(ClusterRoleObject))]
-internal sealed partial class ClusterRoleJson : JsonSerializerContext;

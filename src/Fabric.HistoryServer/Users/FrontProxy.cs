@@ -43,21 +43,11 @@ internal sealed class FrontProxy
         new((await api.GetAsync(ConfigMapObject.Resource, Namespace, ConfigMap, cancellationToken)).Data?.ToDictionary() ?? []);
 
     /// <summary>Lets only the API server complete a handshake.</summary>
-    public SslServerAuthenticationOptions TlsOptions(string folder)
-    {
-        var (serverCertificate, trust) = ArchiveTls.Load(folder);
-        trust.CustomTrustStore.Clear();
-        trust.CustomTrustStore.AddRange(_authorities);
-        return new SslServerAuthenticationOptions
-        {
-            ServerCertificateContext = serverCertificate,
-            ClientCertificateRequired = true,
-            CertificateChainPolicy = trust,
-            RemoteCertificateValidationCallback = (_, certificate, _, errors) =>
-                errors == SslPolicyErrors.None && certificate is X509Certificate2 client
-                && (_allowedNames.Length == 0 || _allowedNames.Contains(CommonNameOf(client))),
-        };
-    }
+    public SslServerAuthenticationOptions TlsOptions(ArchiveTls tls, Action<string> onRefused) => tls.CreateServerOptions(_authorities,
+        client => _allowedNames.Length == 0 || _allowedNames.Contains(CommonNameOf(client))
+            ? null
+            : $"its certificate '{client.Subject}' has none of the API server's --requestheader-allowed-names",
+        onRefused);
 
     /// <returns>Null if the headers name no user.</returns>
     public AccessReviewSpec? UserOf(IHeaderDictionary headers)

@@ -32,7 +32,7 @@ internal sealed record Machine(bool CanIsolate, bool NeedsGuest, string Kubernet
             return null;
         var kubernetes = await ChildProcess.CaptureAsync([Script("install-kubernetes.sh")], cancellationToken);
         // Tests ask these scripts for the paths, but can't download anything in their network namespace.
-        string[][] tools = [["helm"], ["actionlint"], .. withSlowTools ? [["helm", "3"], ["prometheus"], ["coredns"], ["seaweedfs"]] : Array.Empty<string[]>()];
+        string[][] tools = [["helm"], ["actionlint"], .. withSlowTools ? [["helm", "3"], ["prometheus"], ["coredns"], ["seaweedfs"], ["minio"]] : Array.Empty<string[]>()];
         foreach (var tool in tools)
         {
             if (kubernetes.ExitCode != 0 || (await ChildProcess.CaptureAsync([Script($"install-{tool[0]}.sh"), .. tool[1..]], cancellationToken)).ExitCode != 0)

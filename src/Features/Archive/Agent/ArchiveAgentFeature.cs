@@ -25,12 +25,14 @@ public sealed class ArchiveAgentFeature : AgentFeature
             return;
         if (archive.Service is { } service)
             services.AddPart(s => s.Create<HistoryServiceWatcher>(service));
-        services.AddSingleton(archive).AddSingleton(s => new ServerConnection(archive, s.GetService<HistoryServiceWatcher>()))
+        services.AddSingleton(archive)
+            .AddSingleton(s => new ServerConnection(archive, s.GetService<HistoryServiceWatcher>(), s.GetRequiredService<TimeProvider>()))
             .AddPart<Uploader>().AddStatus<Uploader>().AddSingleton<IMetricSource>(s => s.GetRequiredService<Uploader>())
             .AddSingleton<IAdminRoutes, ArchiveProxy>().AddSingleton<IArchivedConnections, ArchivedConnections>();
-        if (archive.QueryAddress is null)
-            return;
-        services.AddPart(s => s.Create<QueryListener>(options.NodeName)).AddSingleton<IReadOnlyListener>(s => s.GetRequiredService<QueryListener>())
-            .AddPart(s => s.Create<ApiServiceGuard>(() => s.GetRequiredService<ClusterLink>().Read().IsLeader));
+        if (archive.QueryAddress is not null)
+            services.AddPart(s => s.Create<QueryListener>(options.NodeName)).AddSingleton<IReadOnlyListener>(s => s.GetRequiredService<QueryListener>());
+        // Also without queries, because the APIService is left over when they are turned off.
+        if (archive.QueryAddress is not null || archive.Service is not null)
+            services.AddPart(s => s.Create<ApiServiceGuard>(() => s.GetRequiredService<ClusterLink>().Read().IsLeader));
     }
 }

@@ -11,6 +11,8 @@ namespace Fabric.Archive.Agent;
 internal sealed class QueryListener(NodeName node, ArchiveOptions options, TimeProvider time, ILogger<QueryListener> log) : IAgentPart, IReadOnlyListener
 {
     private readonly TaskCompletionSource<RequestDelegate> _admin = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly ArchiveTls _tls = new(options.TlsFolder, time);
+    private readonly WarningLimiter _refusals = new(time);
 
     public void Serve(RequestDelegate handler) => _admin.SetResult(handler);
 
@@ -22,7 +24,7 @@ internal sealed class QueryListener(NodeName node, ArchiveOptions options, TimeP
             try
             {
                 await using var socket = await Task.Run(() => HttpSocket.ListenAsync(options.QueryAddress!,
-                    () => ArchiveTls.CreateServerOptions(options.TlsFolder, ArchiveTls.ServerName), HandleAsync, cancellationToken), cancellationToken);
+                    () => _tls.CreateServerOptions(ArchiveTls.ServerName, OnRefused), HandleAsync, cancellationToken), cancellationToken);
                 await Task.Delay(Timeout.Infinite, cancellationToken);
             }
             catch (HttpSocketException e)
@@ -32,6 +34,12 @@ internal sealed class QueryListener(NodeName node, ArchiveOptions options, TimeP
                 await Task.Delay(backoff.Next(), time, cancellationToken);
             }
         }
+    }
+
+    private void OnRefused(string reason)
+    {
+        if (_refusals.TryAcquire())
+            log.LogWarning("refused a connection to the port for the history server's queries: {Reason}", reason);
     }
 
     private async Task HandleAsync(HttpContext context)

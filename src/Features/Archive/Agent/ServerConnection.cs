@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Http.Headers;
 using System.Text.Json;
 using Fabric.Messages;
 
@@ -7,6 +8,9 @@ namespace Fabric.Archive.Agent;
 /// <summary>The agent's connections to the history server. Thread-safe.</summary>
 internal sealed class ServerConnection : IDisposable
 {
+    /// <summary>The file beside the certificates with which the agent proves its node. On Kubernetes, the kubelet renews it.</summary>
+    private const string TokenFile = "token";
+
     private static readonly TimeSpan s_requestTimeout = TimeSpan.FromMinutes(1);
 
     /// <summary>Connections are recycled, so that they spread over new replicas, and use renewed certificates.</summary>
@@ -14,12 +18,13 @@ internal sealed class ServerConnection : IDisposable
 
     private readonly ArchiveOptions _options;
     private readonly HistoryServiceWatcher? _service;
+    private readonly ArchiveTls _tls;
     private readonly HttpClient _http;
 
     /// <param name="service">Null if the options have a URL.</param>
-    public ServerConnection(ArchiveOptions options, HistoryServiceWatcher? service)
+    public ServerConnection(ArchiveOptions options, HistoryServiceWatcher? service, TimeProvider time)
     {
-        (_options, _service) = (options, service);
+        (_options, _service, _tls) = (options, service, new ArchiveTls(options.TlsFolder, time));
         var handler = new SocketsHttpHandler
         {
             ConnectCallback = (_, token) => ConnectAsync(token), PooledConnectionLifetime = s_connectionLifetime, UseProxy = false, AllowAutoRedirect = false,
@@ -37,7 +42,8 @@ internal sealed class ServerConnection : IDisposable
         try
         {
             using var request = new HttpRequestMessage(body is null ? HttpMethod.Get : HttpMethod.Put, path);
-            request.Content = body is null ? null : new ByteArrayContent(body);
+            if (body is not null)
+                (request.Content, request.Headers.Authorization) = (new ByteArrayContent(body), await ReadTokenAsync(cancellationToken));
             using var response = await _http.SendAsync(request, cancellationToken);
             var content = await response.Content.ReadAsByteArrayAsync(cancellationToken);
             return response.IsSuccessStatusCode ? content
@@ -46,7 +52,7 @@ internal sealed class ServerConnection : IDisposable
         catch (Exception e) when (e is HttpRequestException || e is OperationCanceledException && !cancellationToken.IsCancellationRequested)
         {
             throw new ArchiveException(
-                HttpStatusCode.ServiceUnavailable, $"the history server at {_options} can't be reached: {ArchiveTls.DescribeFailure(e)}", e);
+                HttpStatusCode.ServiceUnavailable, $"the history server at {_options} can't be reached: {_tls.DescribeFailure(e)}", e);
         }
     }
 
@@ -64,11 +70,17 @@ internal sealed class ServerConnection : IDisposable
         }
     }
 
+    private async Task<AuthenticationHeaderValue?> ReadTokenAsync(CancellationToken cancellationToken)
+    {
+        var path = Path.Combine(_options.TlsFolder, TokenFile);
+        return File.Exists(path) ? new AuthenticationHeaderValue("Bearer", (await File.ReadAllTextAsync(path, cancellationToken)).Trim()) : null;
+    }
+
     /// <summary>Does the TLS handshake here instead of in the HTTP handler, so that each connection reloads the certificates.</summary>
     private async ValueTask<Stream> ConnectAsync(CancellationToken cancellationToken)
     {
         var host = _options.Url?.IdnHost ?? _service?.ClusterIp ?? throw new IOException("that Service does not exist, or has no ClusterIP");
         var address = new DnsEndPoint(host, _options.Url?.Port ?? ArchiveRoutes.DefaultPort);
-        return await ArchiveTls.ConnectAsync(address, _options.TlsFolder, ArchiveTls.ServerName, s_requestTimeout, cancellationToken);
+        return await _tls.ConnectAsync(address, ArchiveTls.ServerName, s_requestTimeout, cancellationToken);
     }
 }

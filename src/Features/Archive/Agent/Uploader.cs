@@ -31,6 +31,7 @@ internal sealed class Uploader(ArchiveOptions options, ServerConnection server, 
     private NodeExporter? _export;
     private DateTimeOffset? _archivedUntil;
     private string? _fault;
+    private ServerCondition? _serverCondition;
     private long _sentBytes;
 
     private TimeSpan Lag => time.GetUtcNow() - (_archivedUntil ?? _started);
@@ -58,6 +59,7 @@ internal sealed class Uploader(ArchiveOptions options, ServerConnection server, 
 
     public AgentStatus AddTo(AgentStatus status)
     {
+        status = _serverCondition?.AddTo(status) ?? status;
         var isLate = Lag > options.Interval + s_gracePeriod;
         if (!isLate && _archivedUntil is not null)
             return status.WithObjectCondition(new NodeCondition(ArchiveFeature.Condition, IsTrue: true, "Current", "the history server has this node's history"));
@@ -123,7 +125,8 @@ internal sealed class Uploader(ArchiveOptions options, ServerConnection server, 
             && await Task.Run(() => export.ReadNextAsync(identity, now, cancellationToken), cancellationToken) is { } segment)
         {
             var elapsed = time.GetElapsedTime(startedAt);
-            await Task.Run(() => server.SendAsync(ArchiveRoutes.Segment, segment.Bytes, cancellationToken), cancellationToken);
+            var receipt = await Task.Run(() => server.SendAsync(ArchiveRoutes.Segment, segment.Bytes, cancellationToken), cancellationToken);
+            _serverCondition = ServerCondition.Parse(receipt);
             (_archivedUntil, _sentBytes) = (segment.Id.To, _sentBytes + segment.Bytes.Length);
             if (now - segment.Id.To > options.Interval + s_gracePeriod)
                 await Task.Delay(elapsed * PauseFactor, time, cancellationToken);

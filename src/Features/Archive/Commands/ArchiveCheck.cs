@@ -3,13 +3,11 @@ using Fabric.Messages;
 
 namespace Fabric.Archive;
 
-/// <summary>Reports in <c>fabric check</c> whether a node's history is being archived.</summary>
-internal sealed class ArchiveCheck : IConditionCheck
+/// <summary>Reports one of a node's conditions about the history server in <c>fabric check</c>.</summary>
+internal sealed class ArchiveCheck(string conditionType, string name) : IConditionCheck
 {
-    private const string Name = "history server";
-
-    public string ConditionType => ArchiveFeature.Condition;
+    public string ConditionType => conditionType;
 
     public CheckResult Evaluate(string node, bool isTrue, string message) =>
-        isTrue ? CheckResult.Pass(Name, message) : CheckResult.Warn(Name, message, "kubectl logs -n fabric-system deployment/fabric-history");
+        isTrue ? CheckResult.Pass(name, message) : CheckResult.Warn(name, message, "kubectl logs -n fabric-system deployment/fabric-history");
 }

@@ -28,6 +28,13 @@ public static class ArchiveRoutes
 /// <param name="AcceptsSince">The retention limit: older data would be deleted immediately.</param>
 public sealed record UploadPosition(SegmentHeader? Last, DateTimeOffset AcceptsSince);
 
+/// <summary>The server's answer to an upload. Earlier versions send none.</summary>
+/// <param name="Faults">The server's own problems, which the agents report because the server has no status of its own.</param>
+public sealed record UploadReceipt(ImmutableArray<ServerFault> Faults);
+
+/// <param name="Reason">The reason of a status condition, such as <c>RetentionFailed</c>.</param>
+public sealed record ServerFault(string Reason, string Message);
+
 /// <summary>The nodes that have segments in a time range, or that match a search.</summary>
 /// <param name="Hours">The first and last hour of each node whose segments begin later or end earlier than another's. Not set for a search.</param>
 public sealed record NodeList(ImmutableArray<NodeName> Nodes, ImmutableArray<NodeHours>? Hours = null);
@@ -49,6 +56,7 @@ public sealed record NodeHistoryStart(DateTimeOffset Since);
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, RespectNullableAnnotations = true,
     RespectRequiredConstructorParameters = true, Converters = [typeof(Rfc3339TimeConverter)])]
 [JsonSerializable(typeof(UploadPosition))]
+[JsonSerializable(typeof(UploadReceipt))]
 [JsonSerializable(typeof(NodeList))]
 [JsonSerializable(typeof(SegmentList))]
 [JsonSerializable(typeof(NodeHistoryStart))]

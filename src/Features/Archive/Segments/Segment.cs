@@ -1,7 +1,5 @@
 using System.Buffers.Binary;
-using System.IO.Compression;
 using System.Security.Cryptography;
-using System.Text;
 using System.Text.Json;
 
 namespace Fabric.Archive;
@@ -13,11 +11,11 @@ public sealed class Segment
 {
     public const int MaxBytes = 64 << 20;
 
-    /// <summary>The largest records are the states of nodes, with some tens of megabytes in the largest clusters.</summary>
-    private const int MaxRecordBytes = 128 << 20;
+    /// <summary>Enough for the terms of 50,000 pods in an hour. Parsing takes several times the header's size.</summary>
+    public const int MaxUploadedHeaderBytes = 4 << 20;
 
-    private const int MaxKeyBytes = 1 << 16;
-    private const long MaxUnpackedBytes = 2L << 30;
+    /// <summary>The memory for the keys of a merge, which is enough for 100,000 new records.</summary>
+    private const int MaxMergedKeyBytes = 16 << 20, KeyOverheadBytes = 64;
 
     private readonly ArraySegment<byte> _body;
 
@@ -33,7 +31,7 @@ public sealed class Segment
     internal static ReadOnlySpan<byte> Magic => "FABRSEG1"u8;
 
     /// <exception cref="InvalidDataException">It is damaged, or has a newer format.</exception>
-    public static Segment Parse(byte[] bytes)
+    public static Segment Parse(byte[] bytes, int maxHeaderBytes = MaxBytes)
     {
         var (start, end) = (Magic.Length + sizeof(int), bytes.Length - SHA256.HashSizeInBytes);
         if (end < start || !SHA256.HashData(bytes.AsSpan(0, end)).AsSpan().SequenceEqual(bytes.AsSpan(end)))
@@ -41,6 +39,8 @@ public sealed class Segment
         if (!bytes.AsSpan().StartsWith(Magic))
             throw new InvalidDataException("it has a format that only a newer version of Fabric reads");
         var length = BinaryPrimitives.ReadInt32LittleEndian(bytes.AsSpan(Magic.Length));
+        if (length > maxHeaderBytes)
+            throw new InvalidDataException($"its header has more than {maxHeaderBytes >> 20} MiB");
         return length >= 0 && length <= end - start && ParseHeader(bytes.AsSpan(start, length)) is { Id.IsValid: true } header
             && header.InitialTerms.Concat(header.AddedTerms).All(IndexTerms.IsValid) && header.Journals.All(position => position is not null)
             ? new Segment(bytes, header, new ArraySegment<byte>(bytes, start + length, end - start - length))
@@ -65,18 +65,26 @@ public sealed class Segment
     }
 
     /// <summary>Joins consecutive segments of one hour, oldest first. Of records with the same key, the newest stays.</summary>
+    /// <remarks>Its memory does not depend on how far the records unpack.</remarks>
+    /// <returns>Null if they have too many or too large records for one merge.</returns>
     /// <exception cref="InvalidDataException">A record is invalid.</exception>
-    public static Segment Merge(IReadOnlyList<Segment> parts)
+    public static Segment? TryMerge(IReadOnlyList<Segment> parts)
     {
         using var writer = new SegmentWriter();
-        var newer = new HashSet<string>(StringComparer.Ordinal);
+        var (newer, keyBytes, unpackedBytes) = (new HashSet<string>(StringComparer.Ordinal), 0L, 0L);
         for (var i = parts.Count - 1; i >= 0; i--)
         {
-            // The oldest segment is by far the largest and is read last, so its keys are not added to the set.
-            foreach (var (key, value) in parts[i].Records())
+            using var records = new RecordReader(parts[i]._body);
+            while (records.MoveNext())
             {
-                if (i == 0 ? !newer.Contains(key) : newer.Add(key))
-                    writer.Add(key, value);
+                // The oldest segment is by far the largest and is read last, so its keys are not added to the set.
+                if (i == 0 ? newer.Contains(records.Key) : !newer.Add(records.Key))
+                    continue;
+                keyBytes += i == 0 ? 0 : KeyOverheadBytes + sizeof(char) * records.Key.Length;
+                unpackedBytes += records.RecordBytes;
+                if (keyBytes > MaxMergedKeyBytes || unpackedBytes > RecordReader.MaxUnpackedBytes || writer.PackedBytes > MaxBytes / 2)
+                    return null;
+                writer.Add(records);
             }
         }
         return writer.Finish(parts[^1].Header with
@@ -94,30 +102,9 @@ public sealed class Segment
     /// <exception cref="InvalidDataException">A record is invalid.</exception>
     public IEnumerable<(string Key, byte[] Value)> Records()
     {
-        using var unpacked = new GZipStream(new MemoryStream(Bytes, _body.Offset, _body.Count), CompressionMode.Decompress);
-        using var reader = new BinaryReader(new BufferedStream(unpacked));
-        for (var total = 0L; ReadField(reader, MaxKeyBytes) is { Length: > 0 } key;)
-        {
-            var value = ReadField(reader, MaxRecordBytes);
-            if ((total += key.Length + value.Length) > MaxUnpackedBytes)
-                throw new InvalidDataException($"it unpacks to more than {MaxUnpackedBytes >> 30} GiB");
-            yield return (Encoding.UTF8.GetString(key), value);
-        }
-    }
-
-    private static byte[] ReadField(BinaryReader reader, int maxBytes)
-    {
-        try
-        {
-            var length = reader.Read7BitEncodedInt();
-            var field = length >= 0 && length <= maxBytes ? new byte[length] : throw new InvalidDataException($"a record has {length} bytes");
-            reader.BaseStream.ReadExactly(field);
-            return field;
-        }
-        catch (Exception e) when (e is EndOfStreamException or FormatException)
-        {
-            throw new InvalidDataException("its records can't be unpacked", e);
-        }
+        using var records = new RecordReader(_body);
+        while (records.MoveNext())
+            yield return (records.Key, records.ReadValue());
     }
 
     private static SegmentHeader? ParseHeader(ReadOnlySpan<byte> json)

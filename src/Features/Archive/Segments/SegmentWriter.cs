@@ -9,13 +9,17 @@ namespace Fabric.Archive;
 public sealed class SegmentWriter : IDisposable
 {
     private readonly MemoryStream _body = new(), _value = new();
+    private readonly BufferedStream _packer;
     private readonly BinaryWriter _records, _fields;
 
     public SegmentWriter()
     {
-        _records = new BinaryWriter(new BufferedStream(new GZipStream(_body, CompressionLevel.Optimal, leaveOpen: true)));
-        _fields = new BinaryWriter(_value);
+        _packer = new BufferedStream(new GZipStream(_body, CompressionLevel.Optimal, leaveOpen: true));
+        (_records, _fields) = (new BinaryWriter(_packer), new BinaryWriter(_value));
     }
+
+    /// <summary>The size of the records that have been compressed so far.</summary>
+    internal long PackedBytes => _body.Length;
 
     public void Add(string key, ReadOnlySpan<byte> value)
     {
@@ -47,5 +51,13 @@ public sealed class SegmentWriter : IDisposable
     {
         _records.Dispose();
         _fields.Dispose();
+    }
+
+    /// <summary>Copies the reader's current record.</summary>
+    internal void Add(RecordReader source)
+    {
+        _records.Write(source.Key);
+        _records.Write7BitEncodedInt(source.ValueBytes);
+        source.CopyValueTo(_packer);
     }
 }

@@ -28,7 +28,7 @@ public abstract class ArchiveContract
             await rig.LiveAsync(TimeSpan.FromSeconds(random.Next(4) == 0 ? random.Next(3000) : random.Next(1, 40)));
             await rig.UploadAsync();
         }
-        rig.Store.Fails = () => false;
+        rig.Store.Fails = null;
         Assert.Null(await rig.UploadAsync());
 
         await rig.MustEqualOriginalAsync(At(1), At(200));
@@ -44,7 +44,7 @@ public abstract class ArchiveContract
         rig.Store.Fails = () => true;
         await rig.LiveAsync(TimeSpan.FromHours(1));
         Assert.NotNull(await rig.UploadAsync());
-        rig.Store.Fails = () => false;
+        rig.Store.Fails = null;
         await rig.RunAsync(hours: 1);
         await rig.MustEqualOriginalAsync(At(1), At(180));
 
@@ -173,10 +173,72 @@ public abstract class ArchiveContract
         using var store = NewStore();
         var (index, node) = (new NodeIndex(store), new NodeName(string.Join('.', Enumerable.Repeat('n', 127)).Insert(0, "x")[..252]));
         var term = IndexTerms.OfPod("..", $"../{new string('ä', 250)}");
-        await index.AddAsync(new SegmentHeader(new SegmentId(node, At(0), At(0), At(1)), new("uid", [], []), [], false, [], [term], []), false, default);
+        await index.AddAsync(HeaderOf(node, [term]), false, default);
 
         Assert.True(IndexTerms.IsValid(term));
         Assert.Equal(node, Assert.Single((await index.SearchAsync(term, null, null, default)).Nodes));
+
+        // The same as the bounds of a pack.
+        await index.AddAsync(HeaderOf(node, Enumerable.Range(0, 200).Select(number => IndexTerms.OfPod(new string('z', 63), $"{number:d58}"))), false, default);
+        await index.AddAsync(HeaderOf(node, Enumerable.Range(0, NodeIndex.MaxSingleEntries).Select(number => $"pods/z/{number}")), false, default);
+        await index.PackAsync(allDays: false, default);
+        Assert.Single(await store.ListAsync("index/", default).ToListAsync());
+        foreach (var prefix in (string[])[term, $"{IndexTerms.OfPod(new string('z', 63), $"{199:d58}")}="])
+            Assert.Equal(node, Assert.Single((await index.SearchAsync(prefix, null, null, default)).Nodes));
+    }
+
+    [SkippableTheory]
+    [InlineData(1, 0.0)]
+    [InlineData(2, 0.1)]
+    [Trait("Tier", "release")]
+    public async Task The_index_keeps_every_entry_in_few_objects_whichever_writes_fail_and_while_two_replicas_pack(int seed, double failures)
+    {
+        using var store = new FaultyStore(NewStore());
+        var (random, index, other, known) = (new Random(seed), new NodeIndex(store), new NodeIndex(store), new List<(string Term, NodeName Node)>());
+        for (var round = 0; round < 25; round++)
+        {
+            var node = new NodeName($"node-{random.Next(20)}");
+            var terms = Enumerable.Range(0, random.Next(2) == 0 ? 60 : 3000)
+                .Select(_ => random.Next(4) == 0 ? $"addresses/10_1_{random.Next(99)}" : $"pods/team-{random.Next(9)}/job-{random.Next(99_999)}").ToList();
+            await index.AddAsync(HeaderOf(node, terms), false, default);
+            known.AddRange(terms.Select(term => (term, node)));
+
+            store.Fails = () => random.NextDouble() < failures;
+            store.BeforeGet = random.Next(2) == 0 ? () => other.PackAsync(allDays: true, default) : null;
+            Assert.True(await Record.ExceptionAsync(() => index.PackAsync(allDays: false, default)) is null or ArchiveException);
+            // This one packs during a search.
+            (store.Fails, store.BeforeGet) = (null, random.Next(2) == 0 ? () => other.PackAsync(allDays: true, default) : null);
+            var sample = known[random.Next(known.Count)].Term;
+            foreach (var prefix in (string[])[$"{sample}=", sample[..^1]])
+            {
+                var expected = known.Where(entry => $"{entry.Term}=".StartsWith(prefix, StringComparison.Ordinal)).Select(entry => entry.Node).Distinct();
+                Assert.Equal(expected.Order(), (await index.SearchAsync(prefix, null, null, default)).Nodes);
+            }
+            store.BeforeGet = null;
+        }
+
+        await index.PackAsync(allDays: true, default);
+        var packs = await IndexPack.ListAsync(store, "index/2026-05-04/", default);
+        var packed = await SegmentCatalog.CollectAsync(packs, async pack => (await pack.ReadAsync(store, "", default))!);
+        var singles = await store.ListAsync("index/", default).Select(found => found.Key).Except(packs.Select(pack => pack.Key).ToAsyncEnumerable()).ToListAsync();
+        Assert.Equal(known.Select(entry => $"{entry.Term}={entry.Node}").ToHashSet(), [.. packed, .. singles.Select(key => key["index/2026-05-04/".Length..])]);
+        Assert.InRange(packs.Count, 3, 10);
+        Assert.InRange(singles.Count, 0, NodeIndex.MaxSingleEntries);
+    }
+
+    [SkippableFact]
+    public async Task A_damaged_pack_is_an_error_and_not_a_missing_pod_until_the_index_is_rebuilt()
+    {
+        await using var rig = await ArchivedNodeRig.StartAsync(NewStore());
+        var segment = RunningServer.SegmentOf(new SegmentId(rig.Node.Name, At(0), At(0), At(1)), [], Enumerable.Range(0, 200).Select(job => $"pods/ci/job-{job}"));
+        await new SegmentReceiver(rig.Store, rig.Catalog, rig.Index, rig.Retention, rig).StoreAsync(segment, default);
+        var key = (await rig.Store.ListAsync("index/", default).SingleAsync()).Key;
+        await rig.Store.PutAsync(key, (await rig.Store.GetAsync(key, default))![..^40], default);
+
+        var failure = await Assert.ThrowsAsync<ArchiveException>(() => rig.Index.SearchAsync("pods/ci/job-99=", null, null, default));
+        Assert.Equal($"{key} is damaged: run 'fabric-history reindex'", failure.Message);
+        await rig.Index.RebuildAsync(rig.Catalog, _ => { }, default);
+        Assert.Single((await rig.Index.SearchAsync("pods/ci/job-99=", null, null, default)).Nodes);
     }
 
     [SkippableFact]
@@ -186,16 +248,19 @@ public abstract class ArchiveContract
         await Parallel.ForAsync(0, 1005, async (i, token) => await store.PutAsync($"a/b/{i}", [], token));
         await store.PutAsync("a/bc/1", [1, 2], default);
 
-        Assert.Equal(1005, (await store.ListAsync("a/b/", default)).Count);
+        Assert.Equal(1005, await store.ListAsync("a/b/", default).CountAsync());
         Assert.Equal(["b", "bc"], (await store.ListFoldersAsync("a/", default)).Order());
         await store.DeleteFolderAsync("a/b/", default);
         await store.DeleteAsync(["a/b/1"], default);
-        Assert.Equal(new StoredObject("a/bc/1", 2), Assert.Single(await store.ListAsync("a/b", default)));
+        Assert.Equal(new StoredObject("a/bc/1", 2), await store.ListAsync("a/b", default).SingleAsync());
         Assert.Null(await store.GetAsync("a/b/1", default));
     }
 
     /// <summary>An empty one.</summary>
     private protected abstract IObjectStore NewStore();
+
+    private static SegmentHeader HeaderOf(NodeName node, IEnumerable<string> addedTerms) =>
+        new(new SegmentId(node, At(0), At(0), At(1)), new("uid", [], []), [], false, [], [.. addedTerms], []);
 
     private static DateTimeOffset At(int minute) => WrittenNode.Start.AddMinutes(minute);
 }

@@ -2,15 +2,12 @@ using System.Net;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
-using Fabric.Actors;
 using Fabric.Archive;
-using Fabric.Archive.Agent;
 using Fabric.HistoryServer;
 using Fabric.Lab;
 using Fabric.Messages;
-using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
-using Microsoft.Extensions.DependencyInjection;
+using static Fabric.Cli.Tests.RunningServer;
 
 namespace Fabric.Cli.Tests;
 
@@ -18,45 +15,29 @@ namespace Fabric.Cli.Tests;
 [Trait("Feature", "archive")]
 public sealed class HistoryServerTests : IAsyncLifetime
 {
-    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("fab-t");
-    private LabHistoryCertificates _certificates = null!;
-    private WebApplication _server = null!;
+    private RunningServer _server = null!;
 
-    private string Storage => Path.Combine(_folder.FullName, "storage");
+    public async Task InitializeAsync() => _server = await RunningServer.StartAsync();
 
-    public Task InitializeAsync()
-    {
-        _certificates = LabHistoryCertificates.Create(_folder.FullName);
-        var options = new ServerOptions(
-            new(IPAddress.Loopback, 0), new(IPAddress.Loopback, 0), _certificates.Server, new Retention(TimeSpan.FromDays(1), 1 << 20));
-        _server = ServerHost.Build(options, new VolumeStore(Storage), TimeProvider.System);
-        return _server.StartAsync();
-    }
-
-    public async Task DisposeAsync()
-    {
-        await _server.StopAsync();
-        await _server.DisposeAsync();
-        _folder.Delete(recursive: true);
-    }
+    public async Task DisposeAsync() => await _server.DisposeAsync();
 
     [Fact]
     public async Task Only_the_agents_certificate_opens_the_archive()
     {
         var segment = SegmentAt(DateTimeOffset.UtcNow);
-        await SendAsync(ArchiveRoutes.Segment, segment.Bytes);
+        await _server.SendAsync(ArchiveRoutes.Segment, segment.Bytes);
         var path = $"{ArchiveRoutes.Segment}?key={segment.Id.Key}";
-        Assert.Equal(segment.Bytes, await SendAsync(path));
+        Assert.Equal(segment.Bytes, await _server.SendAsync(path));
 
-        var foreign = LabHistoryCertificates.Create(Path.Combine(_folder.FullName, "foreign")).Agent;
-        File.Copy(Path.Combine(_certificates.Agent, "ca.crt"), Path.Combine(foreign, "ca.crt"), overwrite: true);
-        await Assert.ThrowsAsync<ArchiveException>(() => SendAsync(path, tls: foreign));
-        await Assert.ThrowsAsync<ArchiveException>(() => SendAsync(path, tls: _certificates.Server));
+        var foreign = LabHistoryCertificates.Create(Path.Combine(_server.Folder, "foreign")).Agent;
+        File.Copy(Path.Combine(_server.Certificates.Agent, "ca.crt"), Path.Combine(foreign, "ca.crt"), overwrite: true);
+        await Assert.ThrowsAsync<ArchiveException>(() => _server.SendAsync(path, tls: foreign));
+        await Assert.ThrowsAsync<ArchiveException>(() => _server.SendAsync(path, tls: _server.Certificates.Server));
         using var anonymous = new HttpClient(
             new SocketsHttpHandler { UseProxy = false, SslOptions = { RemoteCertificateValidationCallback = (_, _, _, _) => true } });
-        await Assert.ThrowsAsync<HttpRequestException>(() => anonymous.GetAsync(_server.Urls.First() + path));
-        Assert.Equal(HttpStatusCode.NotFound, (await anonymous.GetAsync(_server.Urls.Last() + path)).StatusCode);
-        Assert.Contains("fabric_history_server_stored_bytes", await anonymous.GetStringAsync($"{_server.Urls.Last()}/metrics"), StringComparison.Ordinal);
+        await Assert.ThrowsAsync<HttpRequestException>(() => anonymous.GetAsync(_server.Url + path));
+        Assert.Equal(HttpStatusCode.NotFound, (await anonymous.GetAsync(_server.MetricsUrl + path)).StatusCode);
+        Assert.Contains("fabric_history_server_stored_bytes", await anonymous.GetStringAsync($"{_server.MetricsUrl}/metrics"), StringComparison.Ordinal);
     }
 
     [Theory]
@@ -64,12 +45,12 @@ public sealed class HistoryServerTests : IAsyncLifetime
     [InlineData(1 << 20)]
     public async Task An_agent_whose_certificate_is_rejected_names_that_cause(int bodyLength)
     {
-        var foreign = LabHistoryCertificates.Create(Path.Combine(_folder.FullName, "foreign")).Agent;
-        File.Copy(Path.Combine(_certificates.Agent, "ca.crt"), Path.Combine(foreign, "ca.crt"), overwrite: true);
+        var foreign = LabHistoryCertificates.Create(Path.Combine(_server.Folder, "foreign")).Agent;
+        File.Copy(Path.Combine(_server.Certificates.Agent, "ca.crt"), Path.Combine(foreign, "ca.crt"), overwrite: true);
         // The client sees the end of the stream, a reset or a broken pipe, depending on how much it has sent when the server closes.
         for (var round = 0; round < 10; round++)
         {
-            var refusal = await Assert.ThrowsAsync<ArchiveException>(() => SendAsync(ArchiveRoutes.Segment, new byte[bodyLength], foreign));
+            var refusal = await Assert.ThrowsAsync<ArchiveException>(() => _server.SendAsync(ArchiveRoutes.Segment, new byte[bodyLength], foreign));
             Assert.EndsWith("it closed the connection, and may not trust the client certificate", refusal.Message, StringComparison.Ordinal);
         }
     }
@@ -77,11 +58,32 @@ public sealed class HistoryServerTests : IAsyncLifetime
     [Fact]
     public async Task An_agent_trusts_only_its_authority_and_both_follow_a_renewal()
     {
-        File.Copy(Path.Combine(_certificates.Agent, "tls.crt"), Path.Combine(_certificates.Agent, "ca.crt"), overwrite: true);
-        Assert.Contains("certificate", (await Assert.ThrowsAsync<ArchiveException>(() => SendAsync(ArchiveRoutes.Nodes))).Message, StringComparison.Ordinal);
+        var foreign = LabHistoryCertificates.Create(Path.Combine(_server.Folder, "foreign")).Agent;
+        File.Copy(Path.Combine(foreign, "ca.crt"), Path.Combine(_server.Certificates.Agent, "ca.crt"), overwrite: true);
+        var refusal = await Assert.ThrowsAsync<ArchiveException>(() => _server.SendAsync(ArchiveRoutes.Nodes));
+        Assert.EndsWith("which is not a trusted authority", refusal.Message, StringComparison.Ordinal);
 
-        LabHistoryCertificates.Create(_folder.FullName);
-        Assert.Equal("""{"nodes":[],"hours":[]}""", Encoding.UTF8.GetString(await SendAsync(ArchiveRoutes.Nodes)));
+        LabHistoryCertificates.Create(_server.Folder);
+        Assert.Equal("""{"nodes":[],"hours":[]}""", Encoding.UTF8.GetString(await _server.SendAsync(ArchiveRoutes.Nodes)));
+    }
+
+    [Theory]
+    [InlineData(true, "can't be reached: its certificate 'CN=fabric-history' expired on", "needs attention: 'CN=fabric-history' in")]
+    [InlineData(false, "it refuses the client certificate 'CN=fabric-node'", "port for agents from 127.0.0.1: its certificate 'CN=fabric-node'")]
+    public async Task An_expired_certificate_is_called_expired_on_both_sides(bool isServers, string agentSays, string serverSays)
+    {
+        var end = _server.Now.AddHours(1);
+        LabHistoryCertificates.Create(_server.Folder, isServers ? end : null, isServers ? null : end);
+        _server.Now = end.AddMinutes(1);
+
+        var refusal = await Assert.ThrowsAsync<ArchiveException>(() => _server.UploadAsync(SegmentAt(_server.Now)));
+        await _server.MaintainAsync();
+
+        Assert.All([(agentSays, refusal.Message), (serverSays, Assert.Single(_server.Log))], said =>
+        {
+            Assert.Contains(said.Item1, said.Item2, StringComparison.Ordinal);
+            Assert.Contains($"expired on {end:yyyy-MM-dd HH:mm} UTC", said.Item2, StringComparison.Ordinal);
+        });
     }
 
     [Fact]
@@ -89,8 +91,8 @@ public sealed class HistoryServerTests : IAsyncLifetime
     {
         var hour = SegmentId.HourOf(DateTimeOffset.UtcNow).AddHours(-3);
         foreach (var segment in new[] { SegmentAt(hour.AddHours(-1)), SegmentAt(hour, "short"), SegmentAt(hour.AddHours(1)) })
-            await SendAsync(ArchiveRoutes.Segment, segment.Bytes);
-        var list = JsonSerializer.Deserialize(await SendAsync(ArchiveRoutes.Nodes), ArchiveJson.Default.NodeList)!;
+            await _server.SendAsync(ArchiveRoutes.Segment, segment.Bytes);
+        var list = JsonSerializer.Deserialize(await _server.SendAsync(ArchiveRoutes.Nodes), ArchiveJson.Default.NodeList)!;
         Assert.Equal(["a", "short"], list.Nodes.Select(node => node.Value));
         Assert.Equal(new NodeHours(new NodeName("short"), hour, hour), Assert.Single(list.Hours!.Value));
     }
@@ -102,7 +104,7 @@ public sealed class HistoryServerTests : IAsyncLifetime
     [InlineData("nodes?since=soon", "a time")]
     public async Task An_invalid_parameter_is_named(string request, string expected)
     {
-        var refusal = await Assert.ThrowsAsync<ArchiveException>(() => SendAsync($"/v1/history/{request}"));
+        var refusal = await Assert.ThrowsAsync<ArchiveException>(() => _server.SendAsync($"/v1/history/{request}"));
 
         Assert.Equal(HttpStatusCode.BadRequest, refusal.Status);
         Assert.Contains($"must be {expected}", refusal.Message, StringComparison.Ordinal);
@@ -115,14 +117,14 @@ public sealed class HistoryServerTests : IAsyncLifetime
     {
         var key = SegmentAt(DateTimeOffset.UtcNow).Id.Key;
         if (isUnreadable)
-            Directory.CreateDirectory(Path.Combine(Storage, key));
+            Directory.CreateDirectory(Path.Combine(_server.Storage, key));
         using var body = new MemoryStream();
         var context = new DefaultHttpContext
         {
             Request = { Method = "GET", Path = ArchiveRoutes.Segment, QueryString = QueryString.Create("key", key) }, Response = { Body = body },
         };
 
-        await _server.Services.GetRequiredService<ArchiveApi>().HandleAsync(context, hidesErrors: true);
+        await _server.Get<ArchiveApi>().HandleAsync(context, hidesErrors: true);
 
         Assert.EndsWith(expected, JsonSerializer.Deserialize(body.ToArray(), AdminJson.Default.AdminError)!.Error, StringComparison.Ordinal);
     }
@@ -131,9 +133,11 @@ public sealed class HistoryServerTests : IAsyncLifetime
     public async Task A_damaged_or_future_segment_changes_nothing()
     {
         foreach (var bytes in new[] { [], SegmentAt(DateTimeOffset.UtcNow).Bytes[..^1], SegmentAt(DateTimeOffset.UtcNow.AddDays(1)).Bytes })
-            Assert.Equal(HttpStatusCode.BadRequest, (await Assert.ThrowsAsync<ArchiveException>(() => SendAsync(ArchiveRoutes.Segment, bytes))).Status);
+            Assert.Equal(HttpStatusCode.BadRequest, (await Assert.ThrowsAsync<ArchiveException>(() => _server.SendAsync(ArchiveRoutes.Segment, bytes))).Status);
 
-        Assert.False(Directory.Exists(Storage));
+        Assert.Contains("refused an upload for an unknown node from 127.0.0.1: the segment is refused: it does not match its checksum", _server.Log);
+        Assert.Contains("refused an upload for a from 127.0.0.1: the clock of a is over 5 minutes ahead: synchronize it", _server.Log);
+        Assert.False(Directory.Exists(_server.Storage));
     }
 
     [Fact]
@@ -150,20 +154,5 @@ public sealed class HistoryServerTests : IAsyncLifetime
             refused++;
         }
         Assert.InRange(refused, 1000, 1999);
-    }
-
-    private static Segment SegmentAt(DateTimeOffset time, string node = "a")
-    {
-        using var writer = new SegmentWriter();
-        writer.Add("key", "value"u8);
-        var from = SegmentId.HourOf(time);
-        return writer.Finish(new SegmentHeader(new SegmentId(new NodeName(node), from, from, from.AddSeconds(1)),
-            new NodeIdentity("uid", [IpAddress.Parse("fd00::1")], [Cidr.Parse("10.244.1.0/24")]), [new("journal.db", 3, 7, 9)], false, ["pods/a/b"], [], []));
-    }
-
-    private async Task<byte[]> SendAsync(string path, byte[]? body = null, string? tls = null)
-    {
-        using var connection = new ServerConnection(new ArchiveOptions(new Uri(_server.Urls.First()), null, tls ?? _certificates.Agent, default), null);
-        return await connection.SendAsync(path, body, default);
     }
 }

@@ -3,7 +3,6 @@ using System.Text;
 using Fabric.Archive;
 using Fabric.CommandLine;
 using Fabric.HistoryServer;
-using Fabric.Kubernetes;
 using Fabric.Messages;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -71,7 +70,7 @@ public sealed class QuestionLimitTests
     {
         var unused = new IPEndPoint(IPAddress.Loopback, 0);
         using var runner = new QueryRunner(
-            new UserApiOptions(new KubernetesTarget(), unused, unused, "/bin/sh", s_limits), TimeProvider.System, NullLogger<QueryRunner>.Instance);
+            new UserApiOptions(unused, unused, "/bin/sh", s_limits), TimeProvider.System, NullLogger<QueryRunner>.Instance);
         var scriptRequest = new CommandRequest(["-c", script], [.. "input"u8]);
         return await runner.RunAsync(scriptRequest, new TeamScope("shop", default, default), new NodeName("a"), (part, _) =>
         {

@@ -14,7 +14,7 @@ public sealed class S3ArchiveTests(SeaweedServer server) : ArchiveContract, ICla
         using var store = server.Open(new BasicAWSCredentials("nobody", "wrong"));
 
         Assert.Contains("in the bucket history", (await Assert.ThrowsAsync<ArchiveException>(() => store.GetAsync("a", default))).Message, StringComparison.Ordinal);
-        await Assert.ThrowsAsync<ArchiveException>(() => store.ListAsync("a", default));
+        await Assert.ThrowsAsync<ArchiveException>(async () => await store.ListAsync("a", default).ToListAsync());
     }
 
     private protected override IObjectStore NewStore() => server.Open();

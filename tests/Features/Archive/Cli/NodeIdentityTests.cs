@@ -1,0 +1,89 @@
+using System.Net;
+using Fabric.Archive;
+using Fabric.Kubernetes;
+using Fabric.Lab;
+
+namespace Fabric.Cli.Tests;
+
+/// <summary>Which node's history an agent may write, with the tokens of kube-apiserver and the chart's roles.</summary>
+[Trait("Tier", "release")]
+[Trait("Feature", "archive")]
+public sealed class NodeIdentityTests
+{
+    [SkippableFact]
+    public async Task An_agent_writes_only_its_own_node_and_one_without_a_token_only_until_it_is_upgraded()
+    {
+        Skip.If(LabKubernetes.Missing is not null, LabKubernetes.Missing);
+        using var cluster = LabKubernetes.Start();
+        cluster.Kubectl("create", "namespace", "fabric-system");
+        foreach (var account in (string[])["fabric-node", "other"])
+            cluster.Kubectl("create", "serviceaccount", "-n", "fabric-system", account);
+        var target = new KubernetesTarget(Kubeconfig: LabHistoryAccess.Install(cluster, "127.0.0.1", isLocal: true));
+        await using var api = Kubernetes.KubernetesApi.Open(target, TimeProvider.System);
+        await using var server = await RunningServer.StartAsync(api: api);
+        var (a, b) = (AddPod("a", "a"), AddPod("b", "b"));
+        AddPod("old", "old", hasToken: false);
+
+        await UploadAsync("a", a);
+        await UploadAsync("b", b);
+        await UploadAsync("old", null);
+        await MustRefuseAsync("b", a, "the agent of a may not write the history of b");
+        await MustRefuseAsync("old", a, "the agent of a may not write the history of old");
+        await MustRefuseAsync("b", null, "an upload for b needs the token of its agent's pod");
+        await MustRefuseAsync("deleted", null, "an upload for deleted needs the token");
+        await MustRefuseAsync("a", "garbage", "the agent's token is not valid");
+        await MustRefuseAsync("a", CreateToken("fabric-node", "a", "other"), "not valid for the audience fabric-history");
+        await MustRefuseAsync("a", AddPod("stranger", "a", account: "other"), "not of an agent");
+        Assert.Contains("refused an upload for b from 127.0.0.1: the agent of a may not write the history of b", server.Log);
+        Assert.Equal(3, await server.Store.ListAsync(SegmentId.Folder, default).CountAsync());
+
+        // The token of a pod that has no node yet names none, as all tokens do before Kubernetes 1.30.
+        var early = AddPod("c", "");
+        var binding = Path.Combine(server.Folder, "binding.yaml");
+        await File.WriteAllTextAsync(binding, "apiVersion: v1\nkind: Binding\nmetadata: {name: c, namespace: fabric-system}\ntarget: {name: c}");
+        cluster.Kubectl("create", "-f", binding);
+        await LabWait.UntilAsync(async () => (await HistoryServer.AgentPodObject.ListAsync(api, new("c"), default)).Length == 1, "the pod has its node");
+        await UploadAsync("c", early);
+        await MustRefuseAsync("a", early, "the token belongs to no agent's pod on a");
+
+        await UploadAsync("old", AddPod("upgraded", "old"));
+        await LabWait.UntilAsync(async () => (await HistoryServer.AgentPodObject.ListAsync(api, new("old"), default)).Length == 2, "the new pod is listed");
+        await MustRefuseAsync("old", null, "needs the token");
+
+        cluster.Kill();
+        server.Now += TimeSpan.FromHours(2);
+        await UploadAsync("a", a);
+        Assert.Equal(HttpStatusCode.ServiceUnavailable, (await Assert.ThrowsAsync<ArchiveException>(() => UploadAsync("b", a))).Status);
+
+        string AddPod(string name, string node, bool hasToken = true, string account = "fabric-node")
+        {
+            var volume = hasToken ? "projected: {sources: [serviceAccountToken: {path: token, audience: fabric-history}]}" : "secret: {secretName: s}";
+            cluster.Apply($$"""
+                apiVersion: v1
+                kind: Pod
+                metadata: {name: {{name}}, namespace: fabric-system}
+                spec: {nodeName: "{{node}}", serviceAccountName: {{account}}, containers: [{name: a, image: a}], volumes: [{name: history, {{volume}} }]}
+                """);
+            return CreateToken(account, name, "fabric-history");
+        }
+
+        string CreateToken(string account, string pod, string audience) =>
+            cluster.Kubectl("create", "token", "-n", "fabric-system", account, $"--audience={audience}", "--bound-object-kind=Pod", $"--bound-object-name={pod}");
+
+        async Task UploadAsync(string node, string? token)
+        {
+            var file = Path.Combine(server.Certificates.Agent, "token");
+            File.Delete(file);
+            if (token is not null)
+                await File.WriteAllTextAsync(file, token);
+            await server.UploadAsync(RunningServer.SegmentAt(server.Now, node));
+        }
+
+        async Task MustRefuseAsync(string node, string? token, string reason)
+        {
+            var refusal = await Assert.ThrowsAsync<ArchiveException>(() => UploadAsync(node, token));
+            Assert.Contains(reason, refusal.Message, StringComparison.Ordinal);
+            Assert.Equal(HttpStatusCode.Forbidden, refusal.Status);
+        }
+    }
+}
