@@ -12,6 +12,7 @@ new_image() {
   taken=()
   rm -rf "$work"
   mkdir -p "$root"/{usr/bin,usr/lib,etc,tmp,run,var/lib}
+  chmod 1777 "$root/tmp"
   ln -s usr/bin usr/lib "$root"
   printf 'root:x:0:0:root:/:/sbin/nologin\n' >"$root/etc/passwd"
   printf 'root:x:0:\n' >"$root/etc/group"

@@ -183,3 +183,19 @@ groups:
         annotations:
           summary: "The routes or rules of encryption were missing on {{ $labels.instance }}. The agent has restored them."
           runbook_url: docs/guides/encryption.md#troubleshooting
+  - name: fabric-history
+    rules:
+      - alert: FabricHistoryRetentionFails
+        expr: fabric_history_server_maintenance_failing{task="retention"} == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The history server can't delete old history, and refuses uploads once the archive has reached its size. Its log says why."
+          runbook_url: docs/guides/history-server.md#troubleshooting
+      - alert: FabricHistoryMaintenanceFails
+        expr: fabric_history_server_maintenance_failing{task!="retention"} == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The history server's task {{ $labels.task }} keeps failing. Its log says why."
+          runbook_url: docs/guides/history-server.md#troubleshooting

@@ -76,3 +76,19 @@ variables:
   - name: node
     expression: request.userInfo.?extra[?'authentication.kubernetes.io/node-name'].orValue([''])[0]
 {{- end }}
+
+{{/* Not empty if agents must prove their node. With --reuse-values, an earlier release's values lack the key. */}}
+{{- define "fabric.history.verifiesNodes" -}}
+{{- if ne (toString .Values.history.verifyNodes) "false" }}true{{ end }}
+{{- end }}
+
+{{/* The history server's resources. The default memory limit covers its own bounds and those of each question, and is never below the request. */}}
+{{- define "fabric.history.resources" -}}
+{{- $resources := deepCopy (.resources | default dict) }}
+{{- $mebibytes := add 1024 (mul 512 (.questions.enabled | ternary (int .questions.parallel) 0)) }}
+{{- $request := toString (($resources.requests).memory | default 0) }}
+{{- $unit := regexFind "[A-Za-z]*$" $request }}
+{{- $factor := get (dict "Ki" 1024 "k" 1e3 "Mi" 1048576 "M" 1e6 "Gi" 1073741824 "G" 1e9) $unit | default 1 }}
+{{- $requested := divf (mulf (trimSuffix $unit $request) $factor) 1048576 | ceil | int64 }}
+{{- toJson (merge $resources (dict "limits" (dict "memory" (printf "%dMi" (max $mebibytes $requested))))) }}
+{{- end }}

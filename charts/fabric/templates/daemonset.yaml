@@ -134,9 +134,15 @@ spec:
           secret: {secretName: {{ quote . }}}
         {{- end }}
         {{- if (.Values.history).enabled }}
-        # Optional, because the pod network must not wait for it.
         - name: history
-          secret: {secretName: fabric-history-agent, optional: true}
+          projected:
+            sources:
+              # Optional, because the pod network must not wait for it.
+              - secret: {name: fabric-history-agent, optional: true}
+              {{- if include "fabric.history.verifiesNodes" . }}
+              # It tells the history server which node uploads, and outlasts an outage of the API server.
+              - serviceAccountToken: {path: token, audience: fabric-history, expirationSeconds: 86400}
+              {{- end }}
         {{- end }}
         - name: config
           configMap: {name: fabric-node}

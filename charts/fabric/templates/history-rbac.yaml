@@ -1,4 +1,5 @@
-{{- if and (.Values.history).enabled ((.Values.history).questions).enabled }}
+{{- if (.Values.history).enabled }}
+{{- if (.Values.history.questions).enabled }}
 # For a team, with a RoleBinding in its namespace.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
@@ -19,23 +20,35 @@ rules:
     resources: [agents/proxy]
     verbs: [get, create]
 ---
+{{- end }}
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
   name: fabric-history
 rules:
+{{- if include "fabric.history.verifiesNodes" . }}
+  # Which node an upload comes from.
+  - apiGroups: [authentication.k8s.io]
+    resources: [tokenreviews]
+    verbs: [create]
+{{- end }}
+{{- if (.Values.history.questions).enabled }}
   - apiGroups: [authorization.k8s.io]
     resources: [subjectaccessreviews]
     verbs: [create]
-  # A team sees nothing from before its namespace was created.
+  # A team sees nothing from before its namespace was created. The server also notices the deletion of its own.
   - apiGroups: [""]
     resources: [namespaces]
     verbs: [get]
-  # The server registers its API by server-side apply, which RBAC can limit to one name. This role owns that object.
+  # The server registers its API by server-side apply, which RBAC can limit to one name.
   - apiGroups: [apiregistration.k8s.io]
     resources: [apiservices]
     resourceNames: [v1alpha1.history.fabric.cni.dev]
-    verbs: [get, create, patch]
+    verbs: [get, create, patch, delete]
+  # The owner of that object is the Service's address, or this role.
+  - apiGroups: [networking.k8s.io]
+    resources: [ipaddresses]
+    verbs: [get]
   - apiGroups: [rbac.authorization.k8s.io]
     resources: [clusterroles]
     resourceNames: [fabric-history]
@@ -45,6 +58,42 @@ rules:
     resources: [configmaps]
     resourceNames: [extension-apiserver-authentication]
     verbs: [get]
+{{- end }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: fabric-history
+  namespace: fabric-system
+rules:
+{{- if include "fabric.history.verifiesNodes" . }}
+  # Whether a node's agent is too old to have a token, and before Kubernetes 1.30 the node of a token's pod.
+  - apiGroups: [""]
+    resources: [pods]
+    verbs: [list]
+{{- end }}
+{{- if .Values.history.createCertificates }}
+  # The chart creates them, because with create the server could get any service account's token.
+  - apiGroups: [""]
+    resources: [secrets]
+    resourceNames: [fabric-history-server, fabric-history-agent]
+    verbs: [get, patch]
+{{- end }}
+{{- if (.Values.history.questions).enabled }}
+  - apiGroups: [""]
+    resources: [services]
+    resourceNames: [fabric-history]
+    verbs: [get]
+{{- end }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: fabric-history
+  namespace: fabric-system
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: fabric-history}
+subjects:
+  - {kind: ServiceAccount, name: fabric-history, namespace: fabric-system}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding

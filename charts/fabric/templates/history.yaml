@@ -4,14 +4,17 @@
   {{- fail "the defaults of history are missing, because --reuse-values has kept an earlier chart's: use --reset-then-reuse-values" }}
 {{- end }}
 {{- if $.Values.uninstall.enabled }}
-  {{- fail "the history server's pod needs the agents to end: upgrade with history.enabled=false first" }}
+  {{- fail "Fabric can't be removed from a node that runs the history server: set history.enabled=false too" }}
 {{- end }}
 {{- if and (gt (int .replicas) 1) (not .s3.url) }}
   {{- fail "history.replicas is above 1, but a volume serves only one: set history.s3.url" }}
 {{- end }}
-{{- if and .s3.url (not .s3.secretName) }}
-  {{- fail "history.s3.url needs history.s3.secretName, a Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY" }}
+{{- if and .s3.secretName .s3.roleArn }}
+  {{- fail "history.s3.secretName and history.s3.roleArn are both set: choose one source of credentials" }}
 {{- end }}
+{{- $verifiesNodes := include "fabric.history.verifiesNodes" $ }}
+{{- $usesApi := or .questions.enabled .createCertificates $verifiesNodes | empty | not }}
+{{- $assumesRole := and .s3.url .s3.roleArn }}
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -28,9 +31,10 @@ spec:
   template:
     metadata:
       labels: {app.kubernetes.io/name: fabric-history}
+      annotations: {cluster-autoscaler.kubernetes.io/safe-to-evict: "true"}
     spec:
       serviceAccountName: fabric-history
-      automountServiceAccountToken: {{ .questions.enabled }}
+      automountServiceAccountToken: {{ $usesApi }}
       enableServiceLinks: false
       imagePullSecrets: {{ toJson $.Values.imagePullSecrets }}
       nodeSelector: {{ toJson .nodeSelector }}
@@ -51,8 +55,13 @@ spec:
           args:
             - --retention={{ .retention }}
             - --size={{ .size }}
-            {{- if .questions.enabled }}
+            {{- if $usesApi }}
             - --kubernetes=in-cluster
+            - --verify-nodes={{ empty $verifiesNodes | ternary "off" "on" }}
+            - --create-certificates={{ empty .createCertificates | ternary "off" "on" }}
+            - --questions={{ empty .questions.enabled | ternary "off" "on" }}
+            {{- end }}
+            {{- if .questions.enabled }}
             - --agent=$(HOST_IP)
             - --agent-port={{ .questions.agentPort }}
             - --question-range={{ .questions.range }}
@@ -65,11 +74,20 @@ spec:
             {{- with .s3.endpoint }}
             - {{ printf "--s3-endpoint=%s" . | quote }}
             {{- end }}
+            {{- with .s3.stsEndpoint }}
+            - {{ printf "--sts-endpoint=%s" . | quote }}
+            {{- end }}
+            {{- with .s3.secretName }}
           envFrom:
-            - secretRef: {name: {{ quote .s3.secretName }}}
+            - secretRef: {name: {{ quote . }}}
+            {{- end }}
             {{- end }}
           env:
             - {name: HOST_IP, valueFrom: {fieldRef: {fieldPath: status.hostIP}}}
+            {{- if $assumesRole }}
+            - {name: AWS_ROLE_ARN, value: {{ quote .s3.roleArn }}}
+            - {name: AWS_WEB_IDENTITY_TOKEN_FILE, value: /etc/fabric-s3-token/token}
+            {{- end }}
             {{- if .s3.caConfigMap }}
             - {name: SSL_CERT_FILE, value: /etc/fabric-s3/ca.crt}
             {{- end }}
@@ -81,14 +99,20 @@ spec:
             httpGet: {port: metrics, path: /healthz}
             periodSeconds: 5
             timeoutSeconds: 3
-          resources: {{ toJson .resources }}
+          resources: {{ include "fabric.history.resources" . }}
           securityContext:
             allowPrivilegeEscalation: false
             capabilities: {drop: [ALL]}
-            readOnlyRootFilesystem: true
+            # Questions need /tmp, the only folder that this user can write. An emptyDir would block kubectl drain.
+            readOnlyRootFilesystem: {{ or .tmpVolume (not .questions.enabled) | empty | not }}
           volumeMounts:
             - {name: tls, mountPath: /etc/fabric-history-server, readOnly: true}
+            {{- if .tmpVolume }}
             - {name: tmp, mountPath: /tmp}
+            {{- end }}
+            {{- if $assumesRole }}
+            - {name: s3-token, mountPath: /etc/fabric-s3-token, readOnly: true}
+            {{- end }}
             {{- if not .s3.url }}
             - {name: storage, mountPath: /var/lib/fabric-history}
             {{- end }}
@@ -98,8 +122,15 @@ spec:
       volumes:
         - name: tls
           secret: {secretName: fabric-history-server}
-        - name: tmp
-          emptyDir: {}
+        {{- with .tmpVolume }}
+        - {{ merge (dict "name" "tmp") . | toJson }}
+        {{- end }}
+        {{- if $assumesRole }}
+        - name: s3-token
+          projected:
+            sources:
+              - serviceAccountToken: {path: token, audience: {{ .s3.audience | default "sts.amazonaws.com" | quote }}}
+        {{- end }}
         {{- if not .s3.url }}
         - name: storage
           persistentVolumeClaim: {claimName: fabric-history}
@@ -125,6 +156,9 @@ kind: ServiceAccount
 metadata:
   name: fabric-history
   namespace: fabric-system
+  {{- with (.serviceAccount).annotations }}
+  annotations: {{ toJson . }}
+  {{- end }}
 {{- if not .s3.url }}
 ---
 apiVersion: v1
@@ -132,7 +166,9 @@ kind: PersistentVolumeClaim
 metadata:
   name: fabric-history
   namespace: fabric-system
-  annotations: {helm.sh/resource-policy: keep}
+  annotations:
+    helm.sh/resource-policy: keep
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
 spec:
   accessModes: [ReadWriteOnce]
   {{- with .volume.storageClassName }}
@@ -142,27 +178,22 @@ spec:
     requests: {storage: {{ quote .volume.size }}}
 {{- end }}
 {{- if .createCertificates }}
-{{- /* The authority's key is not kept, so both certificates are replaced if one is missing. */}}
-{{- $stored := dict }}
-{{- range list "server" "agent" }}
-  {{- $_ := set $stored . (lookup "v1" "Secret" "fabric-system" (printf "fabric-history-%s" .)).data }}
-{{- end }}
-{{- if not (and $stored.server $stored.agent) }}
-  {{- $ca := genCA "Fabric history" 3650 }}
-  {{- range $role, $name := dict "server" "fabric-history" "agent" "fabric-node" }}
-    {{- $own := genSignedCert $name nil (list $name (printf "%s.fabric-system.svc" $name)) 3650 $ca }}
-    {{- $_ := set $stored $role (dict "ca.crt" (b64enc $ca.Cert) "tls.crt" (b64enc $own.Cert) "tls.key" (b64enc $own.Key)) }}
-  {{- end }}
-{{- end }}
-{{- range $role, $data := $stored }}
+{{- range list "fabric-history-server" "fabric-history-agent" }}
+{{- $stored := lookup "v1" "Secret" "fabric-system" . }}
 ---
+# The server fills it in; applying this again leaves what is there.
 apiVersion: v1
 kind: Secret
 metadata:
-  name: fabric-history-{{ $role }}
+  name: {{ . }}
   namespace: fabric-system
+{{- /* An earlier chart has generated these itself. Helm would remove the data, and the type can't be changed. */}}
+{{- if eq (toString $stored.type) "kubernetes.io/tls" }}
 type: kubernetes.io/tls
-data: {{ toJson $data }}
+data: {{ toJson $stored.data }}
+{{- else }}
+type: Opaque
+{{- end }}
 {{- end }}
 {{- end }}
 {{- if $.Values.monitoring.podMonitor.enabled }}

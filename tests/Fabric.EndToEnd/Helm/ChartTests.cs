@@ -22,6 +22,8 @@ public sealed class ChartTests
     [SkippableTheory]
     [InlineData("")]
     [InlineData(Everything)]
+    [InlineData("history: {enabled: true}")]
+    [InlineData("history: {enabled: true, verifyNodes: false, createCertificates: false, questions: {enabled: false}, s3: {url: 's3://a'}}")]
     [InlineData("uninstall: {enabled: true, force: true}")]
     public void The_chart_passes_lint_and_renders_the_same_twice(string values)
     {
@@ -52,7 +54,7 @@ public sealed class ChartTests
     [InlineData("options: {overlay: ipip}", "/options/overlay")]
     [InlineData("options: {state-dir: /tmp}", "state-dir")]
     [InlineData("history: {enabled: true, replicas: 2}", "set history.s3.url")]
-    [InlineData("history: {enabled: true, s3: {url: 's3://a'}}", "needs history.s3.secretName")]
+    [InlineData("history: {enabled: true, s3: {url: 's3://a', secretName: s, roleArn: r}}", "choose one source of credentials")]
     [InlineData("history: {size: 16Gi}", "/history/size")]
     [InlineData("imag: {tag: a}", "imag")]
     [InlineData("options: {services: all}", "set apiServer.host")]
@@ -90,6 +92,41 @@ public sealed class ChartTests
             rule => Assert.StartsWith("https://git.example/docs/", $"{rule!["annotations"]!["runbook_url"]}", StringComparison.Ordinal));
         Assert.Equal(File.ReadAllText(Path.Combine(HelmTool.Chart, "monitoring", "dashboard.json")),
             $"{One(rendered, "ConfigMap", "fabric-dashboard")["data"]!["fabric.json"]}");
+    }
+
+    [SkippableFact]
+    public void The_history_server_suits_drains_and_GitOps_by_default()
+    {
+        var rendered = Render("history: {enabled: true}");
+
+        Assert.DoesNotContain("emptyDir", One(rendered, "Deployment", "fabric-history").ToJsonString(), StringComparison.Ordinal);
+        Assert.Equal("Prune=false,Delete=false",
+            $"{One(rendered, "PersistentVolumeClaim", "fabric-history")["metadata"]!["annotations"]!["argocd.argoproj.io/sync-options"]}");
+        Assert.All((string[])["server", "agent"], side => Assert.Null(One(rendered, "Secret", $"fabric-history-{side}")["data"]));
+    }
+
+    [SkippableTheory]
+    [InlineData("", "5120Mi", false)]
+    [InlineData("questions: {parallel: 2}, tmpVolume: {emptyDir: {}}", "2048Mi", true)]
+    [InlineData("questions: {enabled: false}", "1024Mi", true)]
+    [InlineData("resources: {limits: {memory: 3Gi}}", "3Gi", false)]
+    [InlineData("resources: {requests: {memory: 7.5Gi}}", "7680Mi", false)]
+    [InlineData("resources: {requests: {memory: 8000000000}}", "7630Mi", false)]
+    [InlineData("resources: null", "5120Mi", false)]
+    public void The_history_servers_memory_limit_and_root_file_system_follow_its_questions(string values, string limit, bool isReadOnly)
+    {
+        var server = One(Render($"history: {{enabled: true, {values}}}"), "Deployment", "fabric-history")["spec"]!["template"]!["spec"]!["containers"]![0]!;
+
+        Assert.Equal((limit, isReadOnly), ($"{server["resources"]!["limits"]!["memory"]}", server["securityContext"]!["readOnlyRootFilesystem"]!.GetValue<bool>()));
+    }
+
+    [SkippableFact]
+    public void A_role_gives_the_history_server_a_token_for_STS()
+    {
+        var rendered = Render("history: {enabled: true, s3: {url: 's3://a', roleArn: 'arn:r', stsEndpoint: 'https://sts.example'}}");
+
+        Assert.All((string[])["""{"name":"AWS_ROLE_ARN","value":"arn:r"}""", "\"audience\":\"sts.amazonaws.com\"", "--sts-endpoint=https://sts.example"],
+            part => Assert.Contains(part, One(rendered, "Deployment", "fabric-history").ToJsonString(), StringComparison.Ordinal));
     }
 
     [SkippableFact]

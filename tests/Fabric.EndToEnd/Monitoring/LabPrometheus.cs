@@ -16,6 +16,12 @@ internal sealed class LabPrometheus : IDisposable
     private readonly AgentProcess _process;
 
     public LabPrometheus(IEnumerable<EndToEndNode> nodes)
+        : this(nodes.Select(node => (node.Namespace, node.Lab.Index, MetricsPort)))
+    {
+    }
+
+    /// <param name="targets">Each with a different index.</param>
+    public LabPrometheus(IEnumerable<(LabNamespace Namespace, int Index, int Port)> targets)
     {
         var programs = LabCommand.Run(Path.Combine(LabCheckout.Root, "scripts", "install-prometheus.sh")).Trim();
         LabCommand.Run(Path.Combine(programs, "promtool"), "check", "rules", "--lint-fatal", Alerts);
@@ -25,7 +31,7 @@ internal sealed class LabPrometheus : IDisposable
             rule_files: [alerts.yaml]
             scrape_configs:
               - job_name: fabric-node
-                static_configs: [{targets: [{{string.Join(", ", nodes.Select(node => $"'{Connect(node)}:{MetricsPort}'"))}}]}]
+                static_configs: [{targets: [{{string.Join(", ", targets.Select(target => $"'{Connect(target.Namespace, target.Index)}:{target.Port}'"))}}]}]
             """);
         _process = AgentProcess.Start(_namespace, Path.Combine(_folder, "prometheus.log"), new Dictionary<string, string>
         {
@@ -56,13 +62,12 @@ internal sealed class LabPrometheus : IDisposable
         Directory.Delete(_folder, recursive: true);
     }
 
-    /// <returns>The node's address on the new link. Every other node is scraped over IPv6.</returns>
-    private string Connect(EndToEndNode node)
+    /// <returns>The target's address on the new link. Every other target is scraped over IPv6.</returns>
+    private string Connect(LabNamespace target, int index)
     {
-        var index = node.Lab.Index;
         var link = $"fabt-prom{index}";
-        _namespace.Ip("link", "add", link, "type", "veth", "peer", "name", link, "netns", node.Namespace.Name);
-        foreach (var (end, host) in new[] { (_namespace, 1), (node.Namespace, 2) })
+        _namespace.Ip("link", "add", link, "type", "veth", "peer", "name", link, "netns", target.Name);
+        foreach (var (end, host) in new[] { (_namespace, 1), (target, 2) })
         {
             end.Run("sysctl", "-qw", $"net.ipv6.conf.{link}.disable_ipv6=0");
             end.Ip("address", "add", $"10.91.{index}.{host}/30", "dev", link);

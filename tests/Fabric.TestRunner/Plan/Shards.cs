@@ -33,6 +33,7 @@ internal static class Shards
         ("policy-incidents", 20, Needs.None, ["Diagnosis/PolicyIncident"]),
         ("node-incidents", 20, Needs.None, ["Diagnosis/*"]),
         ("archive-chart", 10, Needs.Images, ["Archive/KubeletArchive"]),
+        ("archive-removal", 20, Needs.Images, ["Archive/KubeletRemoval"]),
         ("teams", 15, Needs.Ui, ["Archive/Team*"]),
         ("archive", 10, Needs.None, ["Archive/*"]),
         ("domain-names", 10, Needs.None, ["DomainNames/*"]),

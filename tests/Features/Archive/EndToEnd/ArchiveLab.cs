@@ -11,7 +11,10 @@ public class ArchiveLab : IncidentLab
 
     internal AgentProcess? History { get; private set; }
 
-    internal string HistoryLog => Path.Combine(_folder.FullName, "log");
+    /// <summary>It has the server's storage, and the certificates.</summary>
+    internal string HistoryFolder => _folder.FullName;
+
+    internal string HistoryLog => Path.Combine(HistoryFolder, "log");
 
     protected Dictionary<string, string> ServerOptions { get; } = [];
 

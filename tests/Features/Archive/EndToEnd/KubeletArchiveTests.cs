@@ -15,20 +15,7 @@ public sealed class KubeletArchiveTests(GuideLab lab) : IClassFixture<GuideLab>
     public Task A_team_learns_the_cause_of_a_failure_whose_pods_and_node_are_gone() => lab.TestAsync(async () =>
     {
         var (manual, kept, doomed) = (lab.Manual, lab.Nodes[0].Name, lab.Nodes[1].Name);
-        lab.Kubelets[0].Shell("mkdir -p /var/lib/fabric/volume");
-        lab.Cluster.Apply($$"""
-            apiVersion: v1
-            kind: PersistentVolume
-            metadata: {name: history}
-            spec:
-              capacity: {storage: 20Gi}
-              accessModes: [ReadWriteOnce]
-              local: {path: /var/lib/fabric/volume}
-              nodeAffinity: {required: {nodeSelectorTerms: [{matchExpressions: [{key: kubernetes.io/hostname, operator: In, values: [{{kept}}]}]}]} }
-            """);
-        // The lab's API server runs on no node.
-        LabCommand.Run("ip", "route", "add", "10.96.0.0/16", "via", $"{lab.Nodes[0].Address}");
-        manual.Run("guides/history-server.md", "Add the server");
+        KubeletHistoryServer.Add(lab);
         var certificate = ReadCertificate();
         manual.Shell("helm upgrade fabric charts/fabric -n fabric-system --reset-then-reuse-values");
         Assert.Equal(certificate, ReadCertificate());
@@ -51,7 +38,7 @@ public sealed class KubeletArchiveTests(GuideLab lab) : IClassFixture<GuideLab>
 
         // An unavailable APIService would block this for as long as the server is down.
         manual.Shell("kubectl create namespace short; kubectl scale -n fabric-system deployment/fabric-history --replicas 0");
-        manual.Shell($"kubectl wait apiservice/{HistoryApi.ServiceName} --for=condition=Available=False --timeout=1m");
+        manual.Shell($"kubectl wait apiservice/{HistoryApi.ServiceName} --for=delete --timeout=2m");
         manual.Shell("kubectl delete namespace short --timeout=3m");
 
         string ReadCertificate() => manual.Shell("kubectl get secret -n fabric-system fabric-history-agent -o jsonpath={.data}");
