@@ -94,8 +94,9 @@ internal sealed partial class Maintenance(IObjectStore store, SegmentMerger merg
         catch (Exception e) when (!cancellationToken.IsCancellationRequested)
         {
             metrics.CountMaintenanceFailure(job);
+            var isReported = health.FaultOf(job) == e.Message;
             health.RecordFailure(job, e.Message, isReasonStable: job == Job.Certificate);
-            if (job != Job.Merge || _mergeWarnings.TryAcquire())
+            if (!isReported && (job != Job.Merge || _mergeWarnings.TryAcquire()))
                 LogFailed(job.Failure, e.Message, e is ArchiveException or InvalidDataException or IOException or KubernetesException ? null : e);
             return false;
         }
