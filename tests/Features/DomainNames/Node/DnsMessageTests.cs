@@ -51,6 +51,17 @@ public sealed class DnsMessageTests
     }
 
     [Fact]
+    public void An_IPv4_mapped_address_is_its_IPv4_address_in_records_hints_and_the_additional_section()
+    {
+        var mapped = s_first.MapToIPv6();
+        var service = DnsWire.AnswerWithAdditional(s_query, [DnsWire.Service("a.test", 30)], DnsWire.Address("a.test", mapped, 30));
+
+        Assert.Equal("www.example.org  192.0.2.1/30 2001:db8::2/30", Read(DnsWire.Address(null, mapped, 30), DnsWire.Address(null, s_second, 30)));
+        Assert.Equal("www.example.org  192.0.2.1/30", Read(DnsWire.Binding(1, null, 30, mapped)));
+        Assert.Equal("192.0.2.1", $"{DnsResponse.Read(service)!.Targets.Single().Addresses.Single().Address}");
+    }
+
+    [Fact]
     public void A_CNAME_loop_is_malformed() =>
         Assert.Null(Read(DnsWire.Alias(null, "a.test", 1), DnsWire.Alias("a.test", "www.example.org", 1), DnsWire.Address("a.test", s_first, 1)));
 

@@ -27,6 +27,10 @@ public sealed class DnsSimulationTests
         $"{nameof(DnsSimulationTests)}.{nameof(A_flood_of_new_addresses_is_read_within_its_budget_and_delays_no_other_pod)}", 2,
         run => new Scenario(run).Flood());
 
+    [Fact]
+    public void A_mapped_address_counts_like_an_A_record_and_displaces_none() => Seeds.Run(
+        $"{nameof(DnsSimulationTests)}.{nameof(A_mapped_address_counts_like_an_A_record_and_displaces_none)}", 1, run => new Scenario(run).MapAddresses());
+
     private sealed class Scenario
     {
         private const int Steps = 300;
@@ -91,9 +95,7 @@ public sealed class DnsSimulationTests
         public void Flood()
         {
             const int Answers = 200, Addresses = 50;
-            (_bridge.CrashRate, _faults) = (0, DiskFaults.None);
-            Start();
-            _run.Loop.RunFor(TimeSpan.FromSeconds(1));
+            StartWithoutFaults();
 
             var first = IpAddress.Parse("198.18.0.0");
             foreach (var targets in Enumerable.Range(0, Answers * Addresses).Select(number => first.Plus((uint)number)).Chunk(Addresses))
@@ -109,6 +111,27 @@ public sealed class DnsSimulationTests
             _run.Check(read >= 2 * AddressBudget.PerSecond && read <= 2.12 * AddressBudget.PerSecond + Addresses, $"{read} addresses were read");
         }
 
+        public void MapAddresses()
+        {
+            StartWithoutFaults();
+
+            Resolve(ttl: 300, "198.18.0.1", "198.18.0.2");
+            Resolve(ttl: 1, "::ffff:198.18.0.2", "::ffff:198.18.0.3", "::ffff:198.18.0.4");
+            Resolve(ttl: 300, "::ffff:198.18.0.5", "::ffff:10.96.0.1", "::ffff:0.0.0.0", "2001:db8::1");
+            Resolve(ttl: 1, "198.18.0.5");
+            Resolve(ttl: 300, "198.18.0.4");
+            Assert.Equal("198.18.0.1 198.18.0.2 198.18.0.3 198.18.0.4 198.18.0.5 2001:db8::1", AllowedTargets());
+
+            _run.Loop.RunFor(TimeSpan.FromSeconds(10));
+            Assert.Equal("198.18.0.1 198.18.0.2 198.18.0.4 198.18.0.5 2001:db8::1", AllowedTargets());
+
+            void Resolve(int ttl, params string[] targets)
+            {
+                Send(s_ports[0], s_trusted, "a.allowed.test", ttl, counts: false, [.. targets.Select(target => IpAddress.Parse(target))]);
+                _run.Loop.RunFor(TimeSpan.FromMilliseconds(20));
+            }
+        }
+
         private static HashSet<(AttachmentId, DnsAnswer)> AnswersOf(DnsState state) => [.. state.Pods.SelectMany(p => p.Value.All.Select(a => (p.Key, a)))];
 
         private static IpAddress AddressOf(uint port, bool v6) => IpAddress.Parse(v6 ? $"fd00:10:244::{port}" : $"10.244.1.{port}");
@@ -117,7 +140,8 @@ public sealed class DnsSimulationTests
         private static NodeState State()
         {
             var bridge = new BridgeEvent.BridgeConfigured("br-fabric", "system", 1, new InterfaceName("fabric-gw"), MacAddress.LocallyAdministered(1), new(2),
-                new InterfaceName("fabric-tun"), new(1), OverlayKind.Vxlan, 4789, new Vni(1), 1450, 4011, [], [], []);
+                new InterfaceName("fabric-tun"), new(1), OverlayKind.Vxlan, 4789, new Vni(1), 1450, 4011, [], [], [],
+                ServiceCidrs: [Cidr.Parse("10.96.0.0/16")]);
             var rule = new PolicyRule(1, new("NetworkPolicy", "shop", "all"), "egress-domains", PolicyDirection.Egress, PolicyTier.NetworkPolicy, 0,
                 PolicyAction.Accept, null, [], null) { Domain = "*.allowed.test", DomainLabel = 1 };
             var state = NodeState.Initial with
@@ -134,6 +158,15 @@ public sealed class DnsSimulationTests
                     new InterfaceName($"fab{port}"), MacAddress.LocallyAdministered(port), 1450, new PodRef("shop", $"p{port}", ""), Bridge.Id("br-fabric"),
                     [], [], "none", [new(AddressOf(port, false), 24), new(AddressOf(port, true), 64)], [], 1, "boot"))
                 .Apply(new PortEvent.OfPortAssigned(new((ushort)port)));
+        }
+
+        private string AllowedTargets() => string.Join(' ', _bridge.Allowed.Select(ends => ends.Target).Order());
+
+        private void StartWithoutFaults()
+        {
+            (_bridge.CrashRate, _faults) = (0, DiskFaults.None);
+            Start();
+            _run.Loop.RunFor(TimeSpan.FromSeconds(1));
         }
 
         private void Disturb()

@@ -82,7 +82,7 @@ internal sealed record DnsResponse(string Name, ImmutableArray<string> Aliases, 
         var last = records[chain[^1]].ToArray();
         DnsAlias[] services = [.. last.Select(r => new DnsAlias(chain[^1], TargetOf(r, chain[^1]), TtlOf(r))).Where(s => IsName(s.Target))];
         return new DnsResponse(queriedName, [.. chain.Where(name => name != queriedName)],
-            [.. last.SelectMany(AddressesOf, (record, address) => (IpAddress.From(address), Math.Min(ttl, TtlOf(record))))])
+            [.. last.SelectMany(AddressesOf, (record, address) => (Unmap(address), Math.Min(ttl, TtlOf(record))))])
         {
             Links = [.. links, .. services.Where(service => service.Target != service.Name)],
             Targets = services.Length == 0 ? [] : TargetsOf(services, ByName(additional)),
@@ -119,8 +119,11 @@ internal sealed record DnsResponse(string Name, ImmutableArray<string> Aliases, 
     private static ImmutableArray<DnsResponse> TargetsOf(DnsAlias[] services, ILookup<string, DnsRecordBase> additional) =>
     [
         .. services.Select(service => service.Target).Distinct().Select(target =>
-            new DnsResponse(target, [], [.. additional[target].OfType<AddressRecordBase>().Select(r => (IpAddress.From(r.Address), TtlOf(r)))])),
+            new DnsResponse(target, [], [.. additional[target].OfType<AddressRecordBase>().Select(r => (Unmap(r.Address), TtlOf(r)))])),
     ];
+
+    /// <summary>A connection to an IPv4-mapped address leaves the pod as IPv4 (RFC 4291, 2.5.5.2).</summary>
+    private static IpAddress Unmap(IPAddress address) => IpAddress.From(address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address);
 
     private static bool IsName(string name) => name.Length is > 0 and <= MaxNameLength;
 
