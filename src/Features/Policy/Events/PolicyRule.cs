@@ -39,7 +39,7 @@ public sealed record PolicyRule(
 
     /// <summary>
     /// With a <see cref="Domain"/>: the number that conntrack stores in place of the id. All rules with the same domain share it, so a connection stays
-    /// allowed while any of them applies.
+    /// allowed while any of them applies. No other domain has it.
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public uint DomainLabel { get; init; }

@@ -24,6 +24,9 @@ public sealed class NodePolicies
 
     public NodePolicies() => _services = new UsedServices(_rules.Sets);
 
+    /// <summary>The secret that makes new <see cref="PolicyRule.DomainLabel"/>s unpredictable. Set it if the rules become flows.</summary>
+    public ImmutableArray<byte> DomainLabelKey { get; init; } = [];
+
     /// <summary>
     /// The peer address sets that the rules of this node's pods name, except IP blocks, which need no lookup. Also includes the required Service sets.
     /// </summary>
@@ -132,7 +135,7 @@ public sealed class NodePolicies
     /// <param name="reason">The object change that caused it, as a sentence.</param>
     public PoliciesChanged ChangeFrom(PolicyState state, string reason)
     {
-        var (rules, removedRules) = _rules.ChangeFrom(state.Rules, out var haveIdsChanged);
+        var (rules, removedRules) = _rules.ChangeFrom(state.Rules, DomainLabelKey, out var haveIdsChanged);
         var (sets, removedSets) = _rules.Sets.ChangeFrom(state.Sets);
         var (pods, removedPods) = _pods.ChangeFrom(state.Pods, haveIdsChanged);
         return new PoliciesChanged(reason, rules, removedRules, sets, removedSets, pods, removedPods);

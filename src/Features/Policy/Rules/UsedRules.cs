@@ -1,7 +1,4 @@
-using System.Buffers.Binary;
 using System.Collections.Immutable;
-using System.Security.Cryptography;
-using System.Text;
 
 namespace Fabric.Policy;
 
@@ -12,7 +9,7 @@ namespace Fabric.Policy;
 internal sealed class UsedRules
 {
     /// <summary>Ids wrap around after this value. The flows reserve the higher 32-bit numbers.</summary>
-    private const uint MaxId = int.MaxValue;
+    public const uint MaxId = int.MaxValue;
 
     private readonly HashSet<NodeRule> _rules = [];
     private readonly Dictionary<uint, NodeRule> _byId = [];
@@ -45,9 +42,10 @@ internal sealed class UsedRules
     public void MarkDirty() => _syncedState = null;
 
     /// <summary>Assigns each rule its id, and returns the changes that bring the journal's rules up to date.</summary>
+    /// <param name="labelKey">See <see cref="DomainLabels"/>.</param>
     /// <param name="haveIdsChanged">Whether the id of an existing rule has changed.</param>
     public (ImmutableArray<PolicyRule> Changed, ImmutableArray<uint> Removed) ChangeFrom(
-        ImmutableSortedDictionary<uint, PolicyRule> journalled, out bool haveIdsChanged)
+        ImmutableSortedDictionary<uint, PolicyRule> journalled, ImmutableArray<byte> labelKey, out bool haveIdsChanged)
     {
         haveIdsChanged = false;
         if (ReferenceEquals(_syncedState, journalled))
@@ -56,6 +54,7 @@ internal sealed class UsedRules
         var removed = new List<uint>();
         var (present, unmatched) = Match(journalled, removed);
         var added = new List<NodeRule>();
+        var labels = new Lazy<DomainLabels>(() => new DomainLabels(journalled.Values, labelKey));
         foreach (var rule in _rules)
         {
             if (present.Contains(rule))
@@ -66,31 +65,24 @@ internal sealed class UsedRules
                 continue;
             }
             haveIdsChanged |= AssignId(rule, old.Id);
-            var content = rule.Content with { Id = old.Id, DomainLabel = old.DomainLabel };
+            var content = rule.Content with { Id = old.Id, DomainLabel = old.Domain is null ? 0 : labels.Value.Keep(old) };
             var isEqual = content.Equals(old);
             rule.Journalled = isEqual ? old : content;
             if (!isEqual)
                 changed.Add(content);
         }
-        // Reuse journalled labels: an earlier release used a rule id as the conntrack label, and open connections still carry it.
-        var labels = added.Any(rule => rule.Key.Domain is not null)
-            ? journalled.Values.Where(rule => rule.Domain is not null).DistinctBy(rule => rule.Domain).ToDictionary(r => r.Domain!, r => r.DomainLabel) : [];
         foreach (var rule in added.OrderBy(r => r.Key))
         {
             // A rule keeps its assigned id if the journal write failed.
             var isFree = rule.Id != 0 && _byId.GetValueOrDefault(rule.Id) == rule && !journalled.ContainsKey(rule.Id);
             haveIdsChanged |= AssignId(rule, isFree ? rule.Id : NewId(journalled));
-            var label = rule.Key.Domain is not { } domain ? 0 : labels.GetValueOrDefault(domain, LabelOf(domain));
+            var label = rule.Key.Domain is not { } domain ? 0 : labels.Value.Assign(domain);
             changed.Add(rule.Journalled = rule.Content with { Id = rule.Id, DomainLabel = label });
         }
         removed.AddRange(unmatched.Values.Select(rule => rule.Id));
         _syncedState = changed.Count == 0 && removed.Count == 0 ? journalled : null;
         return ([.. changed.OrderBy(r => r.Id)], [.. removed.Order()]);
     }
-
-    /// <summary>A domain's conntrack label.</summary>
-    /// <remarks>Connections keep a label after its rule is gone, and rule ids are reused. So it depends only on the name, and is greater than any id.</remarks>
-    private static uint LabelOf(string domain) => BinaryPrimitives.ReadUInt32BigEndian(SHA256.HashData(Encoding.UTF8.GetBytes(domain))) | ~MaxId;
 
     /// <summary>The used rules that are known to be in the journal's state, and the state's remaining rules.</summary>
     private (HashSet<NodeRule> Present, Dictionary<RuleKey, PolicyRule> Unmatched) Match(

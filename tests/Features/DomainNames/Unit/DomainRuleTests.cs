@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Text.Json;
 using Fabric.Kubernetes;
 using Fabric.Messages;
@@ -10,6 +11,11 @@ namespace Fabric.Policy.Tests;
 public sealed class DomainRuleTests
 {
     private const string Isolation = """{"podSelector": {}, "policyTypes": ["Egress"]}""";
+
+    /// <summary>Without a key, both names hash to <see cref="CollidingHash"/>.</summary>
+    private const string Colliding = "n22561.test", OtherColliding = "n38327.test";
+
+    private const uint CollidingHash = 0x96fd_a692;
 
     private readonly TestCluster _cluster = new TestCluster().Namespace("shop", "team=a").Pod("shop/web", "app=web", "10.244.1.5");
 
@@ -130,8 +136,38 @@ public sealed class DomainRuleTests
 
         Assert.Equal(label, LabelOf(_cluster, "a.test"));
         Assert.NotEqual(label, LabelOf(_cluster, "c.test"));
+    }
 
-        static uint LabelOf(TestCluster cluster, string name) => cluster.Settle().State.Rules.Values.Single(rule => rule.Domain == name).DomainLabel;
+    [Theory]
+    [InlineData("at once")]
+    [InlineData("beside it")]
+    [InlineData("in its place")]
+    public void A_name_does_not_get_the_label_of_another_with_the_same_hash(string added)
+    {
+        _cluster.Policy(Annotated(added == "at once" ? $"{Colliding}, {OtherColliding}" : Colliding));
+        var label = LabelOf(_cluster, Colliding);
+
+        _cluster.Policy(Annotated(added == "in its place" ? OtherColliding : $"{Colliding}, {OtherColliding}"));
+
+        Assert.Equal(CollidingHash, label);
+        Assert.InRange(LabelOf(_cluster, OtherColliding), 1u << 31, uint.MaxValue);
+        Assert.NotEqual(label, LabelOf(_cluster, OtherColliding));
+        Assert.All(_cluster.State.Rules.Values.Where(rule => rule.Domain == Colliding), rule => Assert.Equal(label, rule.DomainLabel));
+    }
+
+    [Fact]
+    public void Journalled_names_that_share_a_label_both_lose_it_and_others_keep_theirs()
+    {
+        var state = _cluster.Policy(Annotated($"{Colliding}, {OtherColliding}, a.test")).Settle().State;
+        var earlier = state with
+        {
+            Rules = state.Rules.ToImmutableSortedDictionary(r => r.Key, r => r.Value with { DomainLabel = r.Value.Domain == "a.test" ? 7 : CollidingHash }),
+        };
+
+        var labels = earlier.Apply(2, _cluster.Policies.ChangeFrom(earlier, "a test")).Rules.Values.ToDictionary(r => r.Domain!, r => r.DomainLabel);
+
+        Assert.Equal(7u, labels["a.test"]);
+        Assert.Distinct([CollidingHash, .. labels.Values]);
     }
 
     [Fact]
@@ -141,6 +177,8 @@ public sealed class DomainRuleTests
 
         Assert.True(pod is { HasAuditedDomains: true, Rules.IsEmpty: true, IsEgressIsolated: false });
     }
+
+    private static uint LabelOf(TestCluster cluster, string name) => cluster.Settle().State.Rules.Values.Single(rule => rule.Domain == name).DomainLabel;
 
     private static PolicyDefinition Admin(string rules) =>
         ClusterPolicy("p", $$"""{"tier": "Admin", "priority": 1, "subject": {"namespaces": {} }, "egress": [{{rules}}]}""");

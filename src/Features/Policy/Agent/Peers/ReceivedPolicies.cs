@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Security.Cryptography;
 
 namespace Fabric.Policy.Agent;
 
@@ -16,7 +17,7 @@ internal sealed class ReceivedPolicies(Func<PeerSelector, ImmutableSortedSet<Pol
     private const string InitialMembersReason = "initial sync of the policies' peers";
 
     private readonly NodePolicies _latest = new();
-    private readonly NodePolicies _stepwise = new();
+    private readonly NodePolicies _stepwise = new() { DomainLabelKey = [.. RandomNumberGenerator.GetBytes(32)] };
     private readonly Queue<Change> _changes = [];
 
     /// <summary>The number of changes received.</summary>
