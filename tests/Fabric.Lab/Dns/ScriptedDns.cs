@@ -53,14 +53,25 @@ public sealed class ScriptedDns : IDisposable
         try
         {
             while (true)
-            {
-                await using var stream = new NetworkStream(await _tcp.AcceptAsync(), ownsSocket: true);
-                await stream.WriteAsync(DnsWire.Framed(_answer(await LabDns.ReadFramedAsync(stream, CancellationToken.None))));
-            }
+                _ = ServeAsync(await _tcp.AcceptAsync());
         }
-        catch (Exception e) when (e is SocketException or ObjectDisposedException or IOException)
+        catch (Exception e) when (e is SocketException or ObjectDisposedException)
         {
             // It was disposed.
+        }
+    }
+
+    private async Task ServeAsync(Socket accepted)
+    {
+        await using var stream = new NetworkStream(accepted, ownsSocket: true);
+        try
+        {
+            while (true)
+                await stream.WriteAsync(DnsWire.Framed(_answer(await LabDns.ReadFramedAsync(stream, CancellationToken.None))));
+        }
+        catch (IOException)
+        {
+            // The client has closed the connection.
         }
     }
 }

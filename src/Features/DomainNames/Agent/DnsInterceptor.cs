@@ -40,6 +40,10 @@ internal sealed class DnsInterceptor(DnsOptions options, DnsConnector connect, A
     private (object? Rules, bool HasDomains) _rules;
     private PolicyState _programmedPolicies = PolicyState.Empty;
     private long? _renewedAt;
+
+    /// <summary>The earliest time at which the bridge's lease may expire, on the monotonic clock.</summary>
+    private TimeSpan _leaseEnd;
+
     private bool _isLoaded, _hasRecovered, _isResyncDue;
     private int _isWoken, _droppedPackets;
 
@@ -154,6 +158,7 @@ internal sealed class DnsInterceptor(DnsOptions options, DnsConnector connect, A
         finally
         {
             await StopAsync(channel);
+            _leaseEnd = default;
         }
     }
 
@@ -180,7 +185,8 @@ internal sealed class DnsInterceptor(DnsOptions options, DnsConnector connect, A
 
     private async Task<DnsBatch> ProcessBatchAsync(IDnsChannel channel, bool renewsLease, CancellationToken cancellationToken)
     {
-        var now = time.GetUtcNow();
+        var (now, startedAt) = (time.GetUtcNow(), Elapsed);
+        ForgetStreamsIfLeaseLapsed();
         learner.Update(projection.State, _programmedPolicies, now);
         learner.Statistics.Unread += Interlocked.Exchange(ref _droppedPackets, 0);
         Volatile.Write(ref _isWoken, 0);
@@ -192,9 +198,20 @@ internal sealed class DnsInterceptor(DnsOptions options, DnsConnector connect, A
             batch.Packets.Add(DnsFlows.RenewLease(resolvers.All));
 
         await SendAsync(channel, batch.Changes, batch.Packets, cancellationToken);
+        ForgetStreamsIfLeaseLapsed();
+        if (renewsLease)
+            _leaseEnd = startedAt + TimeSpan.FromSeconds(DnsFlows.LeaseSeconds);
+
         foreach (var since in batch.HeldSince)
             Delivered?.Invoke(Elapsed - since);
         return batch;
+    }
+
+    /// <summary>Without the lease, TCP handshakes reach the pods directly, and the agent's copies may be lost.</summary>
+    private void ForgetStreamsIfLeaseLapsed()
+    {
+        if (Elapsed >= _leaseEnd)
+            learner.ForgetStreams();
     }
 
     private async Task ResynchronizeAsync(IDnsChannel channel, CancellationToken cancellationToken)

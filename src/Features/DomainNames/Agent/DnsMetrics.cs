@@ -45,6 +45,10 @@ internal sealed class DnsMetrics(NodeReader reader, AnswerLearner learner) : IMe
             "cause");
         lost.WithLabels("rate").IncTo(counts.LostByRate);
         lost.WithLabels("queue").IncTo(counts.LostInQueues);
+        var unframed = metrics.Counter("fabric_dns_unframed_segments_total",
+            "TCP segments of trusted resolvers that the agent could not read, because it had missed part of their connection.", "action");
+        unframed.WithLabels("reset").IncTo(counts.UnframedReset);
+        unframed.WithLabels("delivered").IncTo(counts.UnframedDelivered);
         metrics.Counter("fabric_dns_unread_packets_total", "DNS packets that the agent did not read, because too many were waiting.").IncTo(counts.Unread);
     }
 }

@@ -57,6 +57,13 @@ internal sealed class DnsStatus(DnsInterceptor interceptor, AnswerLearner learne
                 : "a queue was full: give the agent and ovs-vswitchd more processor time";
             yield return ("AnswersLost", $"DNS answers to pod {receiver} were lost on the way to the agent (most recently {packets}), because {reason}");
         }
+
+        if (learner.Pods.Where(p => p.Watched is not null && now - p.LastUnframed?.At < s_reportDuration).MaxBy(p => p.LastUnframed?.At) is { } client)
+        {
+            yield return ("UnreadConnection", $"DNS answers to pod {client.Pod} were not read, because the agent had missed part of its TCP connection to "
+                + $"{client.LastUnframed?.Resolver}: if the pod still uses that connection, let it reconnect");
+        }
+
         if (recorder.Fault is { } journalFault)
             yield return ("JournalFault", $"DNS answers can't be journalled: {journalFault}");
     }

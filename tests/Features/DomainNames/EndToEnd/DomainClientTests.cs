@@ -15,6 +15,7 @@ namespace Fabric.EndToEnd;
 public sealed partial class DomainClientTests(DomainLab lab)
 {
     private static readonly bool[] s_families = [false, true];
+    private static readonly TimeSpan s_deadline = TimeSpan.FromSeconds(90);
 
     [SkippableFact]
     public Task A_cached_alias_counts_for_its_targets_later_addresses_also_after_a_restart() => lab.TestAsync(async () =>
@@ -72,28 +73,49 @@ public sealed partial class DomainClientTests(DomainLab lab)
     });
 
     [SkippableFact]
-    public Task A_TCP_connection_counts_again_after_the_agent_has_missed_an_answer() => lab.TestAsync(async () =>
+    [Trait("Datapath", "both")]
+    public Task A_TCP_connection_is_reset_after_the_agent_has_missed_an_answer() => lab.TestAsync(async () =>
     {
         await using var pod = await lab.AddPodAsync(lab.First, "*.cache.test");
-        using var socket = LabDns.Open(pod.Namespace, IPAddress.Parse(NodeLocal), SocketType.Stream);
-        using var deadline = new CancellationTokenSource(TimeSpan.FromSeconds(90));
-        await socket.ConnectAsync(NodeLocal, 53, deadline.Token);
-        await using var stream = new NetworkStream(socket);
-        await ResolveAsync(v6: false);
+        await using var stream = await ConnectAsync(pod, NodeLocal);
+        await ResolveAsync(stream, "a.cache.test", v6: false);
         // Without names, the pod's answers are not read.
         await lab.Api.DeleteAsync(NetworkPolicyObject.Resource, pod.Ns, "web", null, default);
         await UntilAsync(() => pod.ReachesAsync(Address(34, v6: false), DomainPod.Briefly), "the policy is gone");
         await pod.UntilRulesAsync();
-        await ResolveAsync(v6: false);
+        await ResolveAsync(stream, "a.cache.test", v6: false);
         await pod.AllowAsync("*.cache.test");
 
-        Assert.True(await pod.ReachesAsync(await ResolveAsync(v6: true)));
+        await AssertResetAsync(pod, stream, "a.cache.test", v6: true);
+        await UntilAsync(() => Task.FromResult(!lab.First.Namespace.Run("ss", "-Htn", "sport = :53").Contains(pod.Ip(v6: false), StringComparison.Ordinal)),
+            "the resolver's end is closed");
+    });
 
-        async Task<IPAddress> ResolveAsync(bool v6)
-        {
-            await stream.WriteAsync(DnsWire.Framed(DnsWire.Query("a.cache.test", v6)), deadline.Token);
-            return DnsWire.AddressesOf(await LabDns.ReadFramedAsync(stream, deadline.Token))[0];
-        }
+    [SkippableTheory]
+    [InlineData(false)]
+    [InlineData(true)]
+    [Trait("Datapath", "both")]
+    public Task After_a_restart_a_TCP_connection_is_reset_if_its_pod_has_names_and_reported_otherwise(bool v6) => lab.TestAsync(async () =>
+    {
+        await using var recorded = await lab.AddPodAsync(lab.Second, null);
+        await using var pod = await lab.AddPodAsync(lab.Second, "*.long.test");
+        await using var kept = await ConnectAsync(recorded, Scripted(v6));
+        await using var stream = await ConnectAsync(pod, Scripted(v6));
+        lab.Answer(39, ttl: 300);
+        Assert.True(await pod.ReachesAsync(await ResolveAsync(stream, "a.long.test", v6)));
+        await ResolveAsync(kept, "a.long.test", v6);
+        await UntilAsync(async () => (await recorded.FabricAsync("domains")).Contains($"{recorded.Name} ", StringComparison.Ordinal), "the answer is recorded");
+
+        await lab.Second.CrashAndRestartAsync();
+        await pod.UntilRulesAsync("*.long.test");
+        await UntilAsync(() => pod.IsAnsweredAsync(Scripted(v6)), "the new agent releases answers");
+
+        lab.Answer(40, ttl: 300);
+        await AssertResetAsync(pod, stream, "b.long.test", v6);
+        Assert.Equal(Address(40, v6), await ResolveAsync(kept, "b.long.test", v6));
+        await UntilAsync(async () => (await pod.FabricAsync("status")).Contains($"DNS answers to pod {recorded.Name} were not read", StringComparison.Ordinal),
+            "the status names the pod");
+        Assert.All(["reset", "delivered"], action => Assert.Matches($"fabric_dns_unframed_segments_total{{action=\"{action}\"}} [1-9]", Metrics(lab.Second)));
     });
 
     [SkippableTheory]
@@ -146,6 +168,33 @@ public sealed partial class DomainClientTests(DomainLab lab)
         Assert.InRange(Counts().Read - read, 512, Answers - 1);
         Assert.Contains($"DNS answers to pod {pod.Name} were lost", await pod.FabricAsync("status"), StringComparison.Ordinal);
     });
+
+    private static async Task<NetworkStream> ConnectAsync(DomainPod pod, string resolver)
+    {
+        var socket = LabDns.Open(pod.Namespace, IPAddress.Parse(resolver), SocketType.Stream);
+        using var deadline = new CancellationTokenSource(s_deadline);
+        await socket.ConnectAsync(IPAddress.Parse(resolver), 53, deadline.Token);
+        return new NetworkStream(socket, ownsSocket: true);
+    }
+
+    private static async Task<IPAddress> ResolveAsync(NetworkStream stream, string name, bool v6)
+    {
+        using var deadline = new CancellationTokenSource(s_deadline);
+        await stream.WriteAsync(DnsWire.Framed(DnsWire.Query(name, v6)), deadline.Token);
+        return DnsWire.AddressesOf(await LabDns.ReadFramedAsync(stream, deadline.Token))[0];
+    }
+
+    /// <summary>The client gets a reset instead of its answer, and the answer counts only on a new connection.</summary>
+    private static async Task AssertResetAsync(DomainPod pod, NetworkStream stream, string name, bool v6)
+    {
+        var resolver = $"{((IPEndPoint)stream.Socket.RemoteEndPoint!).Address}";
+
+        var failure = await Assert.ThrowsAsync<IOException>(() => ResolveAsync(stream, name, v6));
+
+        Assert.Equal(SocketError.ConnectionReset, Assert.IsType<SocketException>(failure.InnerException).SocketErrorCode);
+        await using var next = await ConnectAsync(pod, resolver);
+        Assert.True(await pod.ReachesAsync(await ResolveAsync(next, name, v6)));
+    }
 
     [GeneratedRegex(@"^fabric_dns_(messages|lost_packets)_total\S* (\d+)$", RegexOptions.Multiline)]
     private static partial Regex Counter();

@@ -110,33 +110,85 @@ public sealed class DnsMessageTests
         }
     }
 
-    [Fact]
-    public void Unfinished_streams_are_given_up_beyond_the_limit_and_the_newest_goes_on()
+    [Theory]
+    [MemberData(nameof(Resolvers))]
+    public void Fragments_that_contradict_each_other_give_no_message(string resolver)
     {
-        var (from, framed) = (IPAddress.Parse("10.96.0.10"), DnsWire.Framed([.. DnsWire.Answer(s_query)[..12], .. new byte[60_000 - 12]]));
-        var begun = Enumerable.Range(1, 1000).Select(port => (ReadOnlyMemory<byte>)DnsFrames.Tcp(from, 0, DnsFrames.Ack, framed[..^1], port));
+        var (one, other) = (Fragments(resolver, fill: 1), Fragments(resolver, fill: 2));
 
-        Assert.Single(ReadAll([.. begun, .. new[] { 1, 1000 }.Select(port => DnsFrames.Tcp(from, 60_001, DnsFrames.Ack, [0], port))]));
+        Assert.Empty(ReadAll([one[0], one[1], other[1], other[2]]));
+        Assert.Empty(ReadAll([one[2], other[2], other[0], other[1]]));
+    }
+
+    [Theory]
+    [MemberData(nameof(Resolvers))]
+    public void A_fragment_does_not_complete_a_datagram_from_many_packets_earlier(string resolver)
+    {
+        var (one, other) = (Fragments(resolver, fill: 1), Fragments(resolver, fill: 2));
+        var between = Enumerable.Repeat<ReadOnlyMemory<byte>>(DnsFrames.Udp(IPAddress.Parse(resolver), []), 100);
+
+        Assert.All(ReadAll([one[0], .. between, other[1], other[2]]), Assert.Empty);
     }
 
     [Fact]
-    public void After_missed_bytes_reading_resumes_at_the_next_message_and_a_late_retransmission_counts_too()
+    public void Unfinished_streams_are_given_up_beyond_the_limit_and_the_newest_and_idle_ones_go_on()
     {
-        var (random, from) = (new Random(4), IPAddress.Parse("10.96.0.10"));
-        for (var round = 0; round < 500; round++)
-        {
-            byte[][] messages =
-                [.. Enumerable.Range(1, 6).Select(count => DnsWire.Answer(s_query, [.. Enumerable.Repeat(DnsWire.Address(null, s_first, 9), count)]))];
-            var next = uint.MaxValue - 100;
-            ReadOnlyMemory<byte>[] syn = round % 2 == 0 ? [DnsFrames.Tcp(from, next - 1, DnsFrames.Syn, [])] : [];
-            var segments = messages.Select(DnsWire.Framed).SelectMany(m => random.Next(1, m.Length) is var cut ? new[] { m[..cut], m[cut..] } : [])
-                .Select(part => (ReadOnlyMemory<byte>)DnsFrames.Tcp(from, (next += (uint)part.Length) - (uint)part.Length, DnsFrames.Ack, part)).ToArray();
-            var missed = random.Next(2, 8);
-            ReadOnlyMemory<byte>[] seen = [.. syn, .. segments[..missed], .. segments[(missed + 1)..]];
+        var (from, framed) = (IPAddress.Parse("10.96.0.10"), DnsWire.Framed(new byte[60_000]));
+        var begun = Enumerable.Range(1, 1000).SelectMany(port => (ReadOnlyMemory<byte>[])[Syn(from, port), Data(from, 0, framed[..^1], port)]);
 
-            Assert.Equal(messages.Where((_, at) => at != missed / 2), ReadAll(seen));
-            Assert.Equal(messages, ReadAll([.. seen, segments[missed]]).OrderBy(message => message.Length));
-        }
+        var messages = ReadAll([Syn(from), .. begun, Data(from, 60_001, [0], 1), Data(from, 60_001, [0], 1000), Data(from, 0, DnsWire.Framed([1]))]);
+
+        Assert.Equal([60_000, 1], messages.Select(message => message.Length));
+    }
+
+    [Theory]
+    [MemberData(nameof(Resolvers))]
+    public void The_content_of_a_record_is_never_taken_for_a_message(string resolver)
+    {
+        var (from, forged) = (IPAddress.Parse(resolver), DnsWire.Framed(DnsWire.Answer(s_query, DnsWire.Address(null, s_first, 30))));
+        var genuine = DnsWire.Answer(DnsWire.Query("own.test", v6: false), DnsWire.Record(null, 16, 30, [(byte)forged.Length, .. forged]));
+        var head = DnsWire.Framed(genuine)[..^forged.Length];
+        var (first, second) = (Data(from, 0, head), Data(from, head.Length, forged));
+        var others = Enumerable.Range(1, 3000).Select(port => Syn(from, port));
+
+        Assert.Empty(ReadAll([second]));
+        Assert.Empty(ReadAll([Syn(from), second]));
+        Assert.Empty(ReadAll([Syn(from), first, .. others, second]));
+        Assert.Empty(ReadAll([Syn(from), first, DnsFrames.Tcp(from, (uint)head.Length, DnsFrames.Rst, []), second]));
+        Assert.Equal([genuine], ReadAll([Syn(from), second, first, second]));
+        Assert.Equal([genuine], ReadAll([Syn(from), first, DnsFrames.Tcp(from, (uint)head.Length, DnsFrames.Fin, forged), second]));
+    }
+
+    [Theory]
+    [MemberData(nameof(Resolvers))]
+    public void Another_connection_from_the_same_port_counts_only_from_its_own_handshake(string resolver)
+    {
+        var (from, framed) = (IPAddress.Parse(resolver), DnsWire.Framed(DnsWire.Answer(s_query)));
+
+        Assert.Single(ReadAll([Syn(from), Data(from, 0, framed[..5]), Syn(from), Data(from, 0, framed)]));
+        Assert.Empty(ReadAll([Syn(from), DnsFrames.Tcp(from, 0, DnsFrames.Fin, []), Data(from, 0, framed)]));
+        Assert.Empty(ReadAll([Syn(from), Data(from, -100, [.. new byte[100], .. framed])]));
+        Assert.Empty(ReadAll([Syn(from), Data(from, -100, []), Data(from, 0, framed)]));
+    }
+
+    [Theory]
+    [MemberData(nameof(Resolvers))]
+    public void Only_data_that_will_never_be_read_is_reported_as_unframed(string resolver)
+    {
+        var (from, framed, reader) = (IPAddress.Parse(resolver), DnsWire.Framed([1, 2]), new MessageReader());
+        var last = DnsFrames.Tcp(from, 0, DnsFrames.Fin, framed);
+
+        Assert.Equal([false, true], Unframed(second: 0, Data(from, 0, []), last));
+        // Keepalives, and a retransmission after the end.
+        Assert.DoesNotContain(true, Unframed(second: 0, Syn(from), Data(from, -1, [0]), last, Data(from, 5, []), last));
+        // A gap that is filled in time, and one that is not.
+        Assert.DoesNotContain(true, Unframed(second: 10, Syn(from), Data(from, 4, framed)));
+        Assert.DoesNotContain(true, Unframed(second: 14, Data(from, 12, framed), Data(from, 0, framed)));
+        Assert.Equal([false], Unframed(second: 18, Data(from, 16, framed)));
+        Assert.Equal([true, true], Unframed(second: 20, Data(from, 20, framed), Data(from, 8, framed)));
+
+        bool[] Unframed(int second, params ReadOnlyMemory<byte>[] frames) =>
+            [.. frames.Select(frame => reader.Read(IpPacket.Read(frame)!.Value, TimeSpan.FromSeconds(second)).Unframed is not null)];
     }
 
     [Fact]
@@ -173,7 +225,7 @@ public sealed class DnsMessageTests
 
             _ = IpPacket.Split(frame, 96, id: 1).Count();
             if (IpPacket.Read(frame) is { } packet)
-                read += reader.Read(packet, default).Count(message => DnsResponse.Read(message) is { Addresses.IsEmpty: false });
+                read += reader.Read(packet, default).Messages.Count(message => DnsResponse.Read(message) is { Addresses.IsEmpty: false });
         }
 
         Assert.InRange(read, 1000, 19_000);
@@ -181,8 +233,19 @@ public sealed class DnsMessageTests
 
     private static byte[] Bytes(Random random, int count) => [.. Enumerable.Range(0, count).Select(_ => (byte)random.Next(256))];
 
+    /// <summary>The handshake of a stream whose first byte has the sequence number 0.</summary>
+    private static ReadOnlyMemory<byte> Syn(IPAddress from, int podPort = 0x8000) =>
+        DnsFrames.Tcp(from, uint.MaxValue, DnsFrames.Syn | DnsFrames.Ack, [], podPort);
+
+    private static ReadOnlyMemory<byte> Data(IPAddress from, int at, byte[] data, int podPort = 0x8000) =>
+        DnsFrames.Tcp(from, (uint)at, DnsFrames.Ack, data, podPort);
+
+    /// <summary>Three fragments, always with the same identification.</summary>
+    private static ReadOnlyMemory<byte>[] Fragments(string resolver, byte fill) =>
+        [.. IpPacket.Split(DnsFrames.Udp(IPAddress.Parse(resolver), [.. Enumerable.Repeat(fill, 4000)]), 1500, id: 9)];
+
     private static byte[][] ReadAll(ReadOnlyMemory<byte>[] frames) => new MessageReader() is var reader
-        ? [.. frames.SelectMany(frame => reader.Read(IpPacket.Read(frame)!.Value, default)).Select(message => message.ToArray())] : [];
+        ? [.. frames.SelectMany(frame => reader.Read(IpPacket.Read(frame)!.Value, default).Messages).Select(message => message.ToArray())] : [];
 
     private static string? Read(params byte[][] records) => DnsResponse.Read(DnsWire.Answer(s_query, records)) is { } response
         ? $"{response.Name} {string.Join(',', response.Aliases)} {string.Join(' ', response.Addresses.Select(a => $"{a.Address}/{a.TtlSeconds}"))}" : null;

@@ -31,12 +31,20 @@ public sealed class DnsSimulationTests
     public void A_mapped_address_counts_like_an_A_record_and_displaces_none() => Seeds.Run(
         $"{nameof(DnsSimulationTests)}.{nameof(A_mapped_address_counts_like_an_A_record_and_displaces_none)}", 1, run => new Scenario(run).MapAddresses());
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_TCP_connection_counts_while_its_framing_is_known_and_is_reset_afterwards(bool v6) => Seeds.Run(
+        $"{nameof(DnsSimulationTests)}.{nameof(A_TCP_connection_counts_while_its_framing_is_known_and_is_reset_afterwards)}", 2,
+        run => new Scenario(run).LoseFraming(v6));
+
     private sealed class Scenario
     {
         private const int Steps = 300;
 
         private static readonly IpAddress s_trusted = IpAddress.Parse("10.96.0.10"), s_untrusted = IpAddress.Parse("192.0.2.53");
-        private static readonly DnsOptions s_options = new(false, [s_trusted], false, TimeSpan.FromSeconds(5), 100, 1000, Retention.Default);
+        private static readonly IpAddress s_trustedV6 = IpAddress.Parse("fd00:96::a");
+        private static readonly DnsOptions s_options = new(false, [s_trusted, s_trustedV6], false, TimeSpan.FromSeconds(5), 100, 1000, Retention.Default);
         private static readonly int[] s_ttls = [0, 1, 30, 600];
         private static readonly uint[] s_ports = [11, 12];
 
@@ -46,6 +54,7 @@ public sealed class DnsSimulationTests
 
         /// <summary>By the messages' ids.</summary>
         private readonly List<Sent> _sent = [];
+        private readonly List<byte> _deliveredTcpFlags = [];
         private readonly Dictionary<(IpAddress, IpAddress), TimeSpan> _promised = [];
         private readonly HashSet<SimulatedProcess> _stopped = [];
         private DiskFaults _faults;
@@ -132,6 +141,65 @@ public sealed class DnsSimulationTests
             }
         }
 
+        public void LoseFraming(bool v6)
+        {
+            var (next, target) = (0u, IpAddress.Parse(v6 ? "2001:db8::" : "198.18.0.0"));
+            StartWithoutFaults();
+            Forward(DnsFrames.Syn | DnsFrames.Ack, []);
+            Expect(counts: true);
+
+            // An answer that overflows the pod's queue allows nothing, but the framing stays known.
+            for (var packet = 0; packet < 1100; packet++)
+                Forward(DnsFrames.Ack, []);
+            Forward(DnsFrames.Ack, NextAnswer());
+            _run.Loop.RunFor(TimeSpan.FromSeconds(1));
+            _run.Check(_learner!.Statistics.Unread > 0, "the queue did not overflow");
+            Expect(counts: true);
+
+            // The new agent can't tell an answer from the content of a TXT record.
+            _agent!.Value.Process.Crash();
+            StartWithoutFaults();
+            Expect(counts: false);
+            Forward(DnsFrames.Syn | DnsFrames.Ack, []);
+            Expect(counts: true);
+
+            // While the lease has lapsed, the pod may connect again from the same port, and the agent may miss it.
+            Hang(() => { });
+            Expect(counts: false);
+            Hang(() => Forward(DnsFrames.Syn | DnsFrames.Ack, []));
+            Expect(counts: false);
+            Forward(DnsFrames.Syn | DnsFrames.Ack, []);
+            Expect(counts: true);
+
+            byte[] NextAnswer() =>
+                DnsWire.Framed(DnsWire.Answer(DnsWire.Query("a.allowed.test", v6), DnsWire.Address(null, (target = target.Plus(1)).ToIPAddress(), 300)));
+
+            void Forward(byte flags, byte[] data)
+            {
+                _bridge.Forward(s_ports[0], DnsFrames.Tcp((v6 ? s_trustedV6 : s_trusted).ToIPAddress(), next, flags, data), isTrusted: true);
+                next += (flags & DnsFrames.Syn) != 0 ? 1 : (uint)data.Length;
+            }
+
+            void Hang(Action meanwhile)
+            {
+                _agent!.Value.Process.Pause();
+                _run.Loop.RunFor(TimeSpan.FromSeconds(1 + DnsFlows.LeaseSeconds));
+                meanwhile();
+                _agent.Value.Process.Resume();
+                _run.Loop.RunFor(TimeSpan.FromSeconds(1));
+            }
+
+            void Expect(bool counts)
+            {
+                _run.Loop.RunFor(TimeSpan.FromMilliseconds(20));
+                _deliveredTcpFlags.Clear();
+                Forward(DnsFrames.Ack, NextAnswer());
+                _run.Loop.RunFor(TimeSpan.FromMilliseconds(20));
+                _run.Check(_bridge.Allowed.Any(ends => ends.Target == target) == counts, $"{target} is {(counts ? "not " : "")}allowed");
+                Assert.Equal(counts ? [DnsFrames.Ack] : [DnsFrames.Rst, DnsFrames.Ack], _deliveredTcpFlags);
+            }
+        }
+
         private static HashSet<(AttachmentId, DnsAnswer)> AnswersOf(DnsState state) => [.. state.Pods.SelectMany(p => p.Value.All.Select(a => (p.Key, a)))];
 
         private static IpAddress AddressOf(uint port, bool v6) => IpAddress.Parse(v6 ? $"fd00:10:244::{port}" : $"10.244.1.{port}");
@@ -211,6 +279,12 @@ public sealed class DnsSimulationTests
 
         private void Delivered(uint port, ReadOnlyMemory<byte> frame, bool isReleased)
         {
+            if (IpPacket.Read(frame) is { Protocol: PortRange.Tcp } segment)
+            {
+                _deliveredTcpFlags.Add(segment.Payload.Span[13]);
+                return;
+            }
+
             var sent = _sent[frame.Span[42] << 8 | frame.Span[43]];
             _run.Check(!sent.HasArrived && sent.Ends.Source == AddressOf(port, sent.Ends.Source.IsV6), "an answer arrived twice, or at another pod");
             (sent.HasArrived, sent.WasReleased) = (true, isReleased);

@@ -62,8 +62,8 @@ internal static class DnsFlows
 
         yield return Flow(cookie, DnsLayout.AnswerTable, DnsPriority.DnsAnswer.Copy, toPod,
             FlowAction.Load(DnsLayout.IsHeld, 0), FlowAction.Output(RegisterLayout.OutPort), toAgent);
-        if (pod.HoldsAnswers)
-            yield return Flow(cookie, DnsLayout.AnswerTable, DnsPriority.DnsAnswer.Held, toPod.Reg(DnsLayout.IsHeld, 1), toAgent);
+        foreach (var match in HeldPackets(pod, toPod.Reg(DnsLayout.IsHeld, 1)))
+            yield return Flow(cookie, DnsLayout.AnswerTable, DnsPriority.DnsAnswer.Held, match, toAgent);
         if (pod.HoldsAnswers && hasMeters)
         {
             yield return Flow(cookie, PolicyLayout.EgressDeniedTable, DnsPriority.EgressDenied.Copy,
@@ -83,6 +83,13 @@ internal static class DnsFlows
 
     /// <summary>The pod's port if this is a meter for answers.</summary>
     public static uint? PortOfAnswerMeter(uint meter) => meter / MeterStride == 1 ? meter % MeterStride : null;
+
+    /// <summary>
+    /// TCP handshakes are held for every watched pod, because recorded answers count once a rule is added. If the agent missed one, it could take the new
+    /// connection's bytes for the next message of an earlier connection from the same port.
+    /// </summary>
+    private static Match[] HeldPackets(WatchedPod pod, Match leased) =>
+        pod.HoldsAnswers ? [leased] : [leased.Tcp().TcpFlags(TcpSegment.Syn, TcpSegment.Syn), leased.Tcp6().TcpFlags(TcpSegment.Syn, TcpSegment.Syn)];
 
     /// <summary>Answers whose conntrack entry kube-proxy has deleted. The host still knows the query, and marks the reply.</summary>
     private static IEnumerable<Match> HostReplies(NetworkParameters network, Match toPod) => network.IsUserspace ? [] :

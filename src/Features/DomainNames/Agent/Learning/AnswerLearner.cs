@@ -145,16 +145,25 @@ internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Fu
 
     public void Receive(ReceivedPacket received)
     {
-        var pod = _byPort.GetValueOrDefault(FieldValue(received.Packet, IsDenied(received.Packet) ? OxmField.InPort : RegisterLayout.OutPort.Field));
+        var pod = _byPort.GetValueOrDefault(received.ValueOf(received.IsDenied ? OxmField.InPort : RegisterLayout.OutPort.Field));
+        var queued = pod is not null && !received.IsDenied && IpPacket.Read(received.Packet.Frame) is { } packet
+            ? pod.Read(received, packet, isTrusted(packet.Source)) : new QueuedPacket(received);
         if (pod?.PacketQueue.Count < MaxQueuedPerPod)
         {
-            pod.PacketQueue.Enqueue(received);
+            pod.PacketQueue.Enqueue(queued);
             return;
         }
 
         if (pod is not null)
-            Skip(pod, received.Packet);
-        Release(received, pod);
+            Skip(pod, received);
+        Release(queued, pod);
+    }
+
+    /// <inheritdoc cref="MessageReader.ForgetStreams"/>
+    public void ForgetStreams()
+    {
+        foreach (var pod in _pods.Values)
+            pod.ForgetStreams();
     }
 
     /// <summary>Builds the next batch: for each pod, processes a limited number of queued packets and expired answers.</summary>
@@ -188,61 +197,47 @@ internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Fu
 
     private static bool HaveSameRules(PolicyState one, PolicyState other) => ReferenceEquals(one.Rules, other.Rules) && ReferenceEquals(one.Pods, other.Pods);
 
-    /// <summary>Whether the packet is a copy of one that the pod's egress policies denied, rather than a DNS answer.</summary>
-    private static bool IsDenied(PacketIn packet) => packet.Table == (byte)PolicyLayout.EgressDeniedTable;
-
-    private static bool IsSet(PacketIn packet, Subfield bit) => (FieldValue(packet, bit.Field) >> bit.Offset & 1) != 0;
-
-    private static uint FieldValue(PacketIn packet, OxmField field) => (uint)(packet.Metadata.Find(field)?.Value ?? 0);
-
     private DateTimeOffset ExpiryOf(int ttlSeconds, DateTimeOffset now) => now + TimeSpan.FromSeconds(ttlSeconds) + options.GracePeriod;
 
     private void ProcessQueue(PodLearner pod, DateTimeOffset now, TimeSpan elapsed)
     {
-        for (var remaining = PacketsPerBatch; remaining > 0 && pod.PacketQueue.TryPeek(out var received); remaining--)
+        for (var remaining = PacketsPerBatch; remaining > 0 && pod.PacketQueue.TryPeek(out var queued); remaining--)
         {
             var isThrottled = pod.Budget.AvailableAt > elapsed;
-            if (isThrottled && elapsed - received.At < s_maxWait)
+            if (isThrottled && elapsed - queued.Received.At < s_maxWait)
                 return;
 
             if (isThrottled)
-                Skip(pod, received.Packet);
-            else if (IsDenied(received.Packet))
-                ResendIfAllowed(pod, received.Packet);
+                Skip(pod, queued.Received);
+            else if (queued.Received.IsDenied)
+                ResendIfAllowed(pod, queued.Received);
             else
-                Learn(pod, received.Packet, now, elapsed);
+                Learn(pod, queued, now, elapsed);
             Release(pod.PacketQueue.Dequeue(), pod);
         }
     }
 
-    private void Skip(PodLearner pod, PacketIn packet)
+    private void Skip(PodLearner pod, ReceivedPacket received)
     {
-        if (IsDenied(packet))
+        if (received.IsDenied)
             return;
 
         Statistics.Unread++;
         Statistics.LastUnread = (_now, pod.Pod);
     }
 
-    private void Learn(PodLearner pod, PacketIn received, DateTimeOffset now, TimeSpan elapsed)
+    private void Learn(PodLearner pod, QueuedPacket packet, DateTimeOffset now, TimeSpan elapsed)
     {
-        if (IpPacket.Read(received.Frame) is not { } packet)
-            return;
-
-        var isFromTrusted = isTrusted(packet.Source);
-        // Untrusted answers allow nothing. They are kept only to explain denials, so a pod without domain name rules needs none.
-        if (!isFromTrusted && pod.Answers.Clauses.All.IsEmpty)
-            return;
-
-        foreach (var message in pod.Reader.Read(packet, now))
+        var (resolver, isFromTrusted) = (packet.Resolver, packet.IsTrusted);
+        foreach (var message in packet.Content.Messages)
         {
             var response = DnsResponse.Read(message);
             _ = response is null ? Statistics.Malformed++ : isFromTrusted ? Statistics.Trusted++ : Statistics.Untrusted++;
             if (response is null)
                 continue;
-            foreach (var client in (pod.Watched?.Addresses ?? []).Where(address => address.IsV6 == packet.Source.IsV6).Take(1))
-                Failures.Add(new ConnectionTuple(client, packet.Source, packet.Protocol, DnsLayout.DnsPort), response.Name, response.Error, now);
-            var answers = AnswersIn(response, packet.Source, isFromTrusted ? DnsAnswerStatus.Valid : DnsAnswerStatus.Untrusted, now).ToList();
+            foreach (var client in (pod.Watched?.Addresses ?? []).Where(address => address.IsV6 == resolver.IsV6).Take(1))
+                Failures.Add(new ConnectionTuple(client, resolver, packet.Protocol, DnsLayout.DnsPort), response.Name, response.Error, now);
+            var answers = AnswersIn(response, resolver, isFromTrusted ? DnsAnswerStatus.Valid : DnsAnswerStatus.Untrusted, now).ToList();
             if (isFromTrusted)
                 answers.AddRange(FollowAliases(pod, response, answers, now));
             foreach (var answer in answers)
@@ -250,7 +245,7 @@ internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Fu
                 if (pod.Answers.Add(answer))
                     pod.Budget.Spend(elapsed);
                 if (!isFromTrusted && pod.Answers.Clauses.Matches(answer))
-                    Statistics.LastUntrusted = (now, pod.Pod, packet.Source);
+                    Statistics.LastUntrusted = (now, pod.Pod, resolver);
             }
         }
     }
@@ -286,22 +281,40 @@ internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Fu
         return [.. answers.Concat(pod.Answers.Find(targets)).SelectMany(answer => pod.Aliases.Derive(answer, now)).Take(MaxDerivedAnswers)];
     }
 
-    /// <summary>Delivers a held packet to the pod. A packet that was only copied to the agent has already been delivered.</summary>
-    private void Release(ReceivedPacket received, PodLearner? pod)
+    /// <summary>Delivers a held packet to the pod.</summary>
+    /// <remarks>
+    /// A segment that can't be read follows a reset. So the client reconnects instead of using an answer that allows nothing, and its kernel replies to the
+    /// segment with a reset, which closes the resolver's end.
+    /// </remarks>
+    private void Release(QueuedPacket queued, PodLearner? pod)
     {
-        if (!IsSet(received.Packet, DnsLayout.IsHeld))
-            return;
+        var (received, unframed) = (queued.Received, queued.IsTrusted ? queued.Content.Unframed : null);
+        if (!received.IsHeld)
+        {
+            if (unframed is null || pod is null)
+                return;
 
-        ActionList toPod = [FlowAction.Output(new Ovs.OpenFlow.OfPort(FieldValue(received.Packet, RegisterLayout.OutPort.Field)))];
+            Statistics.UnframedDelivered++;
+            pod.LastUnframed = (_now, queued.Resolver);
+            return;
+        }
+
+        ActionList toPod = [FlowAction.Output(new Ovs.OpenFlow.OfPort(received.ValueOf(RegisterLayout.OutPort.Field)))];
+        if (unframed is { } segment)
+        {
+            Statistics.UnframedReset++;
+            _batch.Packets.Add(new PacketOut(IpPacket.Reset(received.Packet.Frame.Span, segment), toPod));
+        }
+
         _batch.Packets.AddRange(FramesOf(received.Packet, pod).Select(frame => new PacketOut(frame, toPod)));
         _batch.HeldSince.Add(received.At);
     }
 
     /// <summary>Resends a denied packet that is allowed by now. The datapath's cached drop outlasts the flow change by some milliseconds.</summary>
-    private void ResendIfAllowed(PodLearner pod, PacketIn denied)
+    private void ResendIfAllowed(PodLearner pod, ReceivedPacket received)
     {
-        var policies = _evaluator.State;
-        if (pod.Watched is null || IsSet(denied, RegisterLayout.Translated) || policies.Pods.GetValueOrDefault(pod.Pod) is not { } podPolicies
+        var (denied, policies) = (received.Packet, _evaluator.State);
+        if (pod.Watched is null || received.IsSet(RegisterLayout.Translated) || policies.Pods.GetValueOrDefault(pod.Pod) is not { } podPolicies
             || DroppedPacket.Of(denied with { Table = (byte)PipelineTable.EgressDefault }) is not { Connection: var connection }
             || pod.Answers.Find(connection.Target).Where(answer => answer.Status == DnsAnswerStatus.Valid).ToArray() is not [_, ..] answers)
             return;

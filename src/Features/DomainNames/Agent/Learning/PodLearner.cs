@@ -10,6 +10,7 @@ internal sealed class PodLearner
 {
     private readonly Dictionary<IpAddress, ImmutableArray<Flow>> _installed = [];
     private readonly HashSet<IpAddress> _changed = [];
+    private readonly MessageReader _trustedReader = new(), _untrustedReader = new();
     private ImmutableArray<Flow> _endpointFlows = [];
     private LoadBalancerIndex _balancers = LoadBalancerIndex.Empty;
 
@@ -44,11 +45,12 @@ internal sealed class PodLearner
 
     public AliasCache Aliases { get; }
 
-    public Queue<ReceivedPacket> PacketQueue { get; } = [];
+    public Queue<QueuedPacket> PacketQueue { get; } = [];
 
     public AddressBudget Budget { get; } = new();
 
-    public MessageReader Reader { get; } = new();
+    /// <summary>The last time that the pod received answers of a trusted resolver on a TCP connection whose framing is unknown.</summary>
+    public (DateTimeOffset At, IpAddress Resolver)? LastUnframed { get; set; }
 
     public IEnumerable<Flow> InstalledFlows => _installed.Values.SelectMany(flows => flows).Concat(_endpointFlows);
 
@@ -59,12 +61,29 @@ internal sealed class PodLearner
         var isSame = clauses.All.SequenceEqual(Answers.Clauses.All) && (watched?.Addresses ?? []).SequenceEqual(Watched?.Addresses ?? []);
         (Watched, UnwatchedAt) = (watched, watched is null ? UnwatchedAt ?? now : null);
         Addresses = watched?.Addresses ?? Addresses;
+        if (watched is null)
+            ForgetStreams();
         if (isSame)
             return;
 
         Answers.Clauses = clauses;
         _changed.UnionWith(Answers.Addresses);
     }
+
+    /// <summary>Extracts a resolver's messages. Call it on arrival, so that a packet that is skipped later leaves no gap in its stream.</summary>
+    public QueuedPacket Read(ReceivedPacket received, IpPacket packet, bool isTrusted)
+    {
+        // Untrusted answers allow nothing. They are kept only to explain denials, so a pod without domain name rules needs none.
+        if (!isTrusted && Answers.Clauses.All.IsEmpty)
+            return new QueuedPacket(received);
+
+        // A copied handshake shows that there was no lease, so the pod may have completed a later one from the same port unnoticed.
+        var content = isTrusted ? _trustedReader.Read(packet, received.At, acceptsHandshake: received.IsHeld) : _untrustedReader.Read(packet, received.At);
+        return new QueuedPacket(received) { Resolver = packet.Source, Protocol = packet.Protocol, IsTrusted = isTrusted, Content = content };
+    }
+
+    /// <inheritdoc cref="MessageReader.ForgetStreams"/>
+    public void ForgetStreams() => _trustedReader.ForgetStreams();
 
     /// <inheritdoc cref="AnswerTable.SetConnected" path="/summary"/>
     public void SetConnected(IReadOnlySet<IpAddress>? connected, DateTimeOffset listedAt) => _changed.UnionWith(Answers.SetConnected(connected, listedAt));
@@ -99,6 +118,3 @@ internal sealed class PodLearner
     public static IEnumerable<FlowMod> Difference(IReadOnlyList<Flow> actual, IReadOnlyList<Flow> desired) => desired.Except(actual).Select(FlowMod.Add)
         .Concat(actual.Select(flow => flow.Key).Except(desired.Select(flow => flow.Key)).Select(key => FlowMod.DeleteStrict(key)));
 }
-
-/// <param name="At">Its arrival in the agent, on the monotonic clock.</param>
-internal readonly record struct ReceivedPacket(PacketIn Packet, TimeSpan At);

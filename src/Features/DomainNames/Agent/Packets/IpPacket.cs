@@ -49,6 +49,30 @@ internal readonly record struct IpPacket(IpAddress Source, byte Protocol, ReadOn
         }
     }
 
+    /// <summary>Builds the frame that resets a segment's connection at its receiver.</summary>
+    /// <param name="frame">The segment's frame, which supplies the addresses.</param>
+    public static byte[] Reset(ReadOnlySpan<byte> frame, TcpSegment segment)
+    {
+        var (isV6, tcp) = (U16(frame, 12) == 0x86dd, segment.ToReset());
+        byte[] reset = [.. frame[..(EthernetBytes + (isV6 ? V6Bytes : V4Bytes))], .. tcp];
+        var packet = reset.AsSpan(EthernetBytes);
+        if (isV6)
+        {
+            (packet[4], packet[5], packet[6]) = (0, (byte)tcp.Length, PortRange.Tcp);
+        }
+        else
+        {
+            // Version 4, without options.
+            packet[0] = 0x45;
+            WriteV4(packet, V4Bytes, default);
+        }
+
+        // The addresses directly precede the segment. With the protocol and the length, they are the pseudo header.
+        var checksum = Checksum(packet[(isV6 ? 8 : 12)..], PortRange.Tcp + tcp.Length);
+        BinaryPrimitives.WriteUInt16BigEndian(packet[^tcp.Length..][TcpSegment.ChecksumOffset..], checksum);
+        return reset;
+    }
+
     private static IpPacket? ReadV4(ReadOnlyMemory<byte> packet)
     {
         var bytes = packet.Span;
@@ -80,11 +104,16 @@ internal readonly record struct IpPacket(IpAddress Source, byte Protocol, ReadOn
         BinaryPrimitives.WriteUInt16BigEndian(packet[2..], (ushort)packet.Length);
         BinaryPrimitives.WriteUInt16BigEndian(packet[6..], (ushort)(fragment.Offset / 8 | (fragment.HasMore ? MoreFragmentsV4 : 0)));
         packet[10..12].Clear();
-        var sum = 0;
-        for (var at = 0; at < headerBytes; at += 2)
-            sum += U16(packet, at);
+        BinaryPrimitives.WriteUInt16BigEndian(packet[10..], Checksum(packet[..headerBytes], 0));
+    }
+
+    /// <summary>The Internet checksum of an even number of bytes (RFC 1071).</summary>
+    private static ushort Checksum(ReadOnlySpan<byte> bytes, int sum)
+    {
+        for (var at = 0; at < bytes.Length; at += 2)
+            sum += U16(bytes, at);
         sum = (sum & 0xffff) + (sum >> 16);
-        BinaryPrimitives.WriteUInt16BigEndian(packet[10..], (ushort)~(sum + (sum >> 16)));
+        return (ushort)~(sum + (sum >> 16));
     }
 
     private static void WriteV6(Span<byte> packet, IpFragmentHeader fragment)

@@ -6,89 +6,82 @@ namespace Fabric.DomainNames.Agent;
 /// <summary>Finds the DNS messages in the packets that resolvers send to one pod. It reassembles fragments and TCP streams, in bounded memory.</summary>
 internal sealed class MessageReader
 {
-    /// <summary>Beyond these limits, the oldest unfinished datagram or stream is given up.</summary>
-    private const int MaxPending = 256, MaxBytes = 1 << 20;
+    /// <summary>Beyond these limits, the stream that has been idle longest is given up.</summary>
+    private const int MaxOpen = 2048, MaxClosed = 256, MaxBytes = 1 << 20;
 
-    private const int UdpBytes = 8, TcpBytes = 20;
-    private const byte Fin = 1, Syn = 2, Rst = 4;
+    private const int UdpBytes = 8;
 
-    /// <summary>How long fragments wait for reassembly. After that, the sender may have reused their identification for another datagram.</summary>
-    private static readonly TimeSpan s_fragmentTimeout = TimeSpan.FromSeconds(5);
+    private readonly Fragments _fragments = new();
 
-    private readonly OrderedDictionary<Key, PendingMessage> _pending = [];
+    /// <summary>Closed streams are kept so that their retransmissions are recognized.</summary>
+    private readonly OrderedDictionary<(IpAddress Resolver, ushort PodPort), TcpMessages> _open = [], _closed = [];
 
-    /// <returns>The messages that this packet completes.</returns>
-    public List<ReadOnlyMemory<byte>> Read(IpPacket packet, DateTimeOffset now)
+    private int _bytes;
+
+    /// <param name="at">The packet's arrival, on the monotonic clock. Packets must be read in that order.</param>
+    /// <param name="acceptsHandshake">False if a SYN only ends the previous stream of its port.</param>
+    public PacketContent Read(IpPacket packet, TimeSpan at, bool acceptsHandshake = true)
     {
-        var payload = packet.Fragment is { } fragment ? Defragment(packet, fragment, now) : packet.Payload;
-        var bytes = payload.Span;
-        var messages = packet.Protocol switch
+        var payload = _fragments.Add(packet, at);
+        if (packet.Protocol == PortRange.Tcp && TcpSegment.Read(payload) is { } segment)
         {
-            PortRange.Udp when bytes.Length >= UdpBytes && U16(bytes, 4) is >= UdpBytes and var length && length <= bytes.Length => [payload[UdpBytes..length]],
-            PortRange.Tcp when bytes.Length >= TcpBytes && (bytes[12] >> 4) * 4 is >= TcpBytes and var header && header <= bytes.Length =>
-                ReadSegment(new Key(packet.Source, U16(bytes, 2), IsStream: true), bytes[13], BinaryPrimitives.ReadUInt32BigEndian(bytes[4..]),
-                    payload[header..]),
-            _ => [],
-        };
+            var messages = ReadSegment((packet.Source, segment.TargetPort), segment, at, acceptsHandshake);
+            return new PacketContent(messages ?? [], messages is null && !segment.Data.IsEmpty ? segment : null);
+        }
 
-        var isGrowing = packet is not { Fragment: null, Protocol: PortRange.Udp };
-        while (isGrowing && (_pending.Count > MaxPending || _pending.Values.Sum(open => open.Bytes) > MaxBytes))
-            _pending.RemoveAt(0);
-        return messages;
+        return packet.Protocol == PortRange.Udp && payload.Length >= UdpBytes
+            && BinaryPrimitives.ReadUInt16BigEndian(payload.Span[4..]) is >= UdpBytes and var length && length <= payload.Length
+            ? new PacketContent([payload[UdpBytes..length]], null)
+            : PacketContent.None;
     }
 
-    /// <returns>Empty until the datagram is complete.</returns>
-    private ReadOnlyMemory<byte> Defragment(IpPacket packet, IpFragmentHeader fragment, DateTimeOffset now)
+    /// <summary>Call it if the pod may have completed a handshake unnoticed. The new connection's bytes could be taken for those of an old one.</summary>
+    public void ForgetStreams()
     {
-        var key = new Key(packet.Source, fragment.Id, IsStream: false);
-        if (_pending.GetValueOrDefault(key) is not Datagram datagram || now - datagram.Since > s_fragmentTimeout)
-            _pending[key] = datagram = new Datagram(new Reassembly(0), now);
-        if (!fragment.HasMore)
-            datagram.End = (uint)(fragment.Offset + packet.Payload.Length);
-
-        var fits = datagram.Parts.Add((uint)fragment.Offset, packet.Payload);
-        if (fits && datagram.Parts.Next != datagram.End)
-            return default;
-
-        _pending.Remove(key);
-        return fits ? datagram.Parts.Contiguous : default;
+        _open.Clear();
+        _closed.Clear();
+        _bytes = 0;
     }
 
-    private List<ReadOnlyMemory<byte>> ReadSegment(Key key, byte flags, uint sequence, ReadOnlyMemory<byte> data)
+    /// <returns>Null if the stream's framing is unknown.</returns>
+    private List<ReadOnlyMemory<byte>>? ReadSegment((IpAddress, ushort) key, TcpSegment segment, TimeSpan at, bool acceptsHandshake)
     {
-        var isSyn = (flags & Syn) != 0;
-        if (!_pending.Remove(key, out var existing) && !isSyn && data.IsEmpty || (flags & Rst) != 0)
+        if (_open.Remove(key, out var stream))
+            _bytes -= stream.Bytes;
+        else
+            _closed.Remove(key, out stream);
+
+        if (segment.Has(TcpSegment.Rst))
             return [];
-        sequence += isSyn ? 1u : 0;
-        var connection = !isSyn && existing is Connection open ? open : new Connection(new TcpMessages(isSyn ? sequence : null));
-        if ((flags & Fin) != 0)
-            connection.End = sequence + (uint)data.Length;
-        var messages = connection.Messages.Add(sequence, data);
-        if (connection.End is null || connection.Messages.Next != connection.End)
-            _pending[key] = connection;
+        if (segment.Has(TcpSegment.Syn))
+            stream = acceptsHandshake ? new TcpMessages(segment.Sequence + 1) : null;
+        if (stream?.Add(segment, at) is not { } messages)
+            return null;
+
+        if (!stream.IsClosed)
+            (_open[key], _bytes) = (stream, _bytes + stream.Bytes);
+        else if (stream.Bytes == 0)
+            _closed[key] = stream;
+        Trim();
         return messages;
     }
 
-    private static ushort U16(ReadOnlySpan<byte> bytes, int at) => BinaryPrimitives.ReadUInt16BigEndian(bytes[at..]);
-
-    /// <param name="Id">For a TCP stream the pod's port; for a fragmented datagram its IP identification.</param>
-    private readonly record struct Key(IpAddress Source, uint Id, bool IsStream);
-
-    private abstract record PendingMessage
+    private void Trim()
     {
-        /// <summary>The position after the last byte; null while it is unknown.</summary>
-        public uint? End { get; set; }
-
-        public abstract int Bytes { get; }
+        if (_closed.Count > MaxClosed)
+            _closed.RemoveAt(0);
+        while (_open.Count > MaxOpen || _bytes > MaxBytes)
+        {
+            var (key, stream) = _open.First(open => _open.Count > MaxOpen || open.Value.Bytes > 0);
+            _open.Remove(key);
+            _bytes -= stream.Bytes;
+        }
     }
+}
 
-    private sealed record Datagram(Reassembly Parts, DateTimeOffset Since) : PendingMessage
-    {
-        public override int Bytes => Parts.Bytes;
-    }
-
-    private sealed record Connection(TcpMessages Messages) : PendingMessage
-    {
-        public override int Bytes => Messages.Bytes;
-    }
+/// <param name="Messages">The messages that a packet completes.</param>
+/// <param name="Unframed">The packet's TCP segment, if it has data that can't be read because the stream's message boundaries are unknown.</param>
+internal readonly record struct PacketContent(IReadOnlyList<ReadOnlyMemory<byte>> Messages, TcpSegment? Unframed)
+{
+    public static PacketContent None { get; } = new([], null);
 }

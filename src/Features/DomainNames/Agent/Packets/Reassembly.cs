@@ -1,6 +1,6 @@
 namespace Fabric.DomainNames.Agent;
 
-/// <summary>Collects the parts of a datagram or a stream, which may arrive in any order, more than once, and overlapping.</summary>
+/// <summary>Collects the parts of a stream, which may arrive in any order, more than once, and overlapping.</summary>
 /// <param name="next">The position of the first byte. Positions wrap around, as TCP's sequence numbers do.</param>
 internal sealed class Reassembly(uint next)
 {
@@ -18,6 +18,9 @@ internal sealed class Reassembly(uint next)
 
     /// <summary>The bytes before <see cref="Next"/> that are not consumed.</summary>
     public ReadOnlyMemory<byte> Contiguous => _buffer.AsMemory(0, _length);
+
+    /// <summary>Whether bytes beyond <see cref="Next"/> have arrived.</summary>
+    public bool HasGap => _outOfOrder.Count > 0;
 
     /// <summary>The size of the buffers.</summary>
     public int Bytes => _buffer.Length + _outOfOrder.Sum(part => part.Bytes.Length);
