@@ -20,9 +20,9 @@ public sealed record PolicyRule(
     PolicyTier Tier,
     int Order,
     PolicyAction Action,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] NetworkName? Network,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] [property: Redact(Sensitive.Selector)] ImmutableArray<string>? Peers,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] ImmutableArray<PortRange>? Ports,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] NetworkName? Network = null,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] [property: Redact(Sensitive.Selector)] ImmutableArray<string>? Peers = null,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] ImmutableArray<PortRange>? Ports = null,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault), JsonPropertyName("hasPortsOfPods")] bool HasNamedPorts = false)
 {
     /// <summary>Whether to log the packets that the rule denies.</summary>
