@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Fabric.CommandLine.Output;
 
 namespace Fabric.CommandLine;
 
@@ -58,11 +59,11 @@ public sealed class AgentPods(Kubectl kubectl)
         if (node is not null || pods.Length == 1)
         {
             if (!pods[0].IsReady)
-                await Console.Error.WriteLineAsync($"fabric: the agent of {pods[0].Node} is not ready; if the node is down, kubectl gives up after 30 s");
+                ProgressLine.WriteMessage($"fabric: the agent of {pods[0].Node} is not ready; if the node is down, kubectl gives up after 30 s");
             return pods[0].Name;
         }
         var chosen = await FindResponsivePodAsync(new Queue<Pod>(pods.Take(MaxProbes)));
-        await Console.Error.WriteLineAsync(ChosenNodeNotice(chosen.Node));
+        ProgressLine.WriteMessage(ChosenNodeNotice(chosen.Node));
         return chosen.Name;
     }
 
@@ -95,7 +96,7 @@ public sealed class AgentPods(Kubectl kubectl)
                     faults.Add($"{pod.Node}: {fault}");
                 }
             }
-            throw new CommandException(ExitCode.Unreachable, $"no agent responds; choose a node with kubectl fabric --node NAME\n{string.Join('\n', faults)}");
+            throw new CommandException(ExitCode.Unreachable, ["no agent responds; choose a node with kubectl fabric --node NAME", .. faults]);
         }
         finally
         {

@@ -60,7 +60,7 @@ public sealed class Kubectl(ImmutableArray<string> options)
     public async Task<string> ReadAsync(IReadOnlyList<string> arguments, CancellationToken cancellationToken, string? input = null)
     {
         var (exitCode, output, error) = await TryRunAsync(arguments, cancellationToken, input);
-        return exitCode == 0 ? output : throw new CommandException(ExitCode.Unreachable, error);
+        return exitCode == 0 ? output : throw new CommandException(ExitCode.Unreachable, error.Split('\n'));
     }
 
     /// <summary>Like <see cref="ReadAsync"/>, for a command whose output is needed even if it fails.</summary>
@@ -79,7 +79,7 @@ public sealed class Kubectl(ImmutableArray<string> options)
         if (await RunAsync(arguments, null, output, cancellationToken) is (not 0, var error))
         {
             File.Delete(file);
-            throw new CommandException(ExitCode.Unreachable, error);
+            throw new CommandException(ExitCode.Unreachable, error.Split('\n'));
         }
     }
 

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.CommandLine.Invocation;
 using Fabric.Agent.Features;
 using Fabric.Agent.Options;
+using Fabric.CommandLine.Output;
 using Fabric.Datapath;
 using Fabric.Datapath.Pipeline;
 using Fabric.Messages;
@@ -66,4 +67,4 @@ if (commandLine.Action is ParseErrorAction parseError)
 // System.CommandLine's signal handling would kill the process after two seconds, before the agent has announced its shutdown to the cluster.
 return await commandLine.InvokeAsync(new InvocationConfiguration { ProcessTerminationTimeout = null });
 
-static void Warn(string message) => Console.Error.WriteLine($"fabric-node: {message}");
+static void Warn(string message) => TextOutput.Stderr.WriteLine($"fabric-node: {message}");

@@ -35,6 +35,20 @@ public sealed class BundleRedactorTests
     }
 
     [Fact]
+    public async Task An_escape_sequence_does_not_hide_the_address_after_it()
+    {
+        using var bundle = new SupportBundle();
+        var log = Path.Combine(bundle.ClusterFolder, "agent.log");
+        await File.WriteAllTextAsync(log, @"it is \u000710.71.72.73\u001b2001:db8:7172::1\nready");
+
+        await new BundleRedactor(bundle, Redaction.WithKey("key")).RunAsync(CancellationToken.None);
+
+        var text = await File.ReadAllTextAsync(log);
+        Assert.DoesNotMatch(@"71\.72|7172", text);
+        Assert.Matches(@"^it is \\u000710\.[0-9.]+\\u001b2001:[0-9a-f:]+\\nready\n$", text);
+    }
+
+    [Fact]
     public async Task A_marker_in_any_value_or_chosen_key_of_an_object_or_in_a_log_is_replaced()
     {
         using var bundle = new SupportBundle();

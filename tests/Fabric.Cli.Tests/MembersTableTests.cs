@@ -1,3 +1,4 @@
+using Fabric.CommandLine.Output;
 using Fabric.Messages;
 
 namespace Fabric.Cli.Tests;
@@ -19,7 +20,7 @@ public sealed class MembersTableTests
         var agent = new AgentEntry("up", MemberSlot: 1, IsControl: false, [.. unreachableFrom], member.Since);
         using var output = new StringWriter();
         Tables.WriteMembers(
-            new MembersResult(member.Since, NodeName.Parse("node-a"), null, [member with { Agent = agent }]), verbose: false, all: false, output);
+            new MembersResult(member.Since, NodeName.Parse("node-a"), null, [member with { Agent = agent }]), verbose: false, all: false, new TextOutput(output));
         return output.ToString();
     }
 }

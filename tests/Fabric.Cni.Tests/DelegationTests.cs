@@ -69,7 +69,7 @@ public sealed class DelegationTests : IDisposable
     [Theory]
     [InlineData("DEL", "#!/bin/sh\necho \"$CNI_COMMAND $CNI_CONTAINERID $(cat)\" >&2\n", "IPAM plugin ipam has released the pod's address",
         "DEL c0ffee {\"ipam\":{\"type\":\"ipam\"}}\n")]
-    [InlineData("DEL", "#!/bin/sh\necho no; exit 3\n", "the pod's address was not released: IPAM plugin ipam failed (Exited 3) and said: no\n", "")]
+    [InlineData("DEL", "#!/bin/sh\necho no; exit 3\n", "the pod's address was not released: IPAM plugin ipam failed (Exited 3) and said: no\\n", "")]
     [InlineData("DEL", null, "the pod's address was not released: plugin 'ipam' not found in CNI_PATH", "")]
     [InlineData("ADD", "#!/bin/sh\necho ran >&2\n", "", "")]
     [InlineData("CHECK", "#!/bin/sh\necho ran >&2\n", "", "")]

@@ -172,9 +172,9 @@ public sealed class FrameTests
     }
 
     [Fact]
-    public void Error_json_escapes_what_json_demands()
+    public void Error_json_decodes_to_printable_text()
     {
-        var json = CniErrorJson.Write("0.9.9", CniErrorCode.InvalidConfiguration, "a \"b\" \\ \n \u0001 é");
-        Assert.Equal("{\"cniVersion\":\"1.1.0\",\"code\":7,\"msg\":\"a \\\"b\\\" \\\\ \\n \\u0001 é\"}\n", Encoding.UTF8.GetString(json));
+        var json = CniErrorJson.Write("0.9.9", CniErrorCode.InvalidConfiguration, "a \"b\" \\ \n \u0001 \u202e é");
+        Assert.Equal("{\"cniVersion\":\"1.1.0\",\"code\":7,\"msg\":\"a \\\"b\\\" \\\\ \\\\n \\\\u0001 \\\\u202e é\"}\n", Encoding.UTF8.GetString(json));
     }
 }

@@ -103,6 +103,26 @@ public sealed partial class CodeTests
         _findings.AssertNone();
     }
 
+    [Fact]
+    public void Programs_print_only_through_the_escaping_output()
+    {
+        string[] exempt =
+        [
+            // The escaping output itself.
+            "src/Fabric.CommandLine/Output/",
+            // These write archives and HTTP responses, or relay the escaped output of another fabric process.
+            "src/Fabric.Cli/Commands/JournalCommand.cs", "src/Fabric.Cli/Commands/RelayCommand.cs", "src/Fabric.Cli/SupportBundles/SupportBundleCommand.cs",
+            "src/Features/Archive/Users/HistoryGateway.cs",
+            // It prints only the server's own options and errors.
+            "src/Fabric.HistoryServer/ServerCommand.cs",
+        ];
+        Find(Tree.CSharp.Under("src/").Where(file => !exempt.Any(path => file.Path.StartsWith(path, StringComparison.Ordinal))), RawOutput(),
+            match => $"{match}: a tenant's text could control the terminal; use TextOutput or ProgressLine.WriteMessage");
+        Find(Tree.CSharp.Under("src/").Where(file => !file.Text.Contains(".EscapeMessages()", StringComparison.Ordinal)), ConsoleLog(),
+            match => $"{match}: a tenant's text could forge a line; call EscapeMessages too");
+        _findings.AssertNone();
+    }
+
     private void Find(IEnumerable<SourceFile> files, Regex pattern, Func<string, string> what)
     {
         foreach (var file in files)
@@ -152,6 +172,12 @@ public sealed partial class CodeTests
 
     [GeneratedRegex(@"\basync\s+[v]oid\b")]
     private static partial Regex AsyncVoid();
+
+    [GeneratedRegex(@"\bConsole\.(Out|Error|Write|WriteLine|OpenStandardOutput|OpenStandardError)\b|new StdoutStream\b")]
+    private static partial Regex RawOutput();
+
+    [GeneratedRegex(@"\bAdd(Simple|Json|Systemd)?Console\b")]
+    private static partial Regex ConsoleLog();
 
     [GeneratedRegex(@"OxmField\.(X*Registers|CtMark|CtLabel)\[\d+|\(PipelineTable\)\d+|\.Reg\(\d+")]
     private static partial Regex PipelineLiteral();

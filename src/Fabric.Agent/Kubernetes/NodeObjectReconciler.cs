@@ -109,7 +109,7 @@ public sealed class NodeObjectReconciler(
                     ["type"] = Condition,
                     ["status"] = status,
                     ["reason"] = reason,
-                    ["message"] = message,
+                    ["message"] = Printable.Escape(message),
                     ["lastHeartbeatTime"] = now,
                     ["lastTransitionTime"] = now,
                 }),

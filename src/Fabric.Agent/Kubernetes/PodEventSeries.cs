@@ -15,9 +15,6 @@ internal sealed class PodEventSeries(PodRef pod, string reason, DateTimeOffset f
 {
     public const string Component = "fabric-node";
 
-    /// <summary>The API's limit for an Event's message.</summary>
-    private const int MaxCharacters = 1024;
-
     private readonly Backoff _interval = new(TimeSpan.FromSeconds(30), TimeSpan.FromMinutes(10));
 
     public PodRef Pod => pod;
@@ -48,7 +45,7 @@ internal sealed class PodEventSeries(PodRef pod, string reason, DateTimeOffset f
     {
         Count++;
         LastAt = at;
-        Message = message.Length <= MaxCharacters ? message : message[..(MaxCharacters - 1)] + "…";
+        Message = EventObject.FormatMessage(message);
     }
 
     /// <summary>Continues an existing object, created by an earlier agent or by a request of unknown outcome.</summary>

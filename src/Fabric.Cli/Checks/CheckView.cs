@@ -8,7 +8,7 @@ internal static class CheckView
 {
     private const int MaxLinesPerList = 10;
 
-    public static void Write(CheckReport report, bool usesHelm, bool isVerbose, TextWriter output)
+    public static void Write(CheckReport report, bool usesHelm, bool isVerbose, TextOutput output)
     {
         var table = new Table("CHECK", "RESULT", "NODES", "DETAIL");
         var checks = report.Results.GroupBy(result => result.Check).ToList();
@@ -21,35 +21,35 @@ internal static class CheckView
         table.Write(output);
         foreach (var (node, change) in report.Changes ?? new Dictionary<string, DryRunReport>())
         {
-            string[] lines =
+            EscapedText[] items =
             [
-                .. change.Verdicts.Select(v => $"{v.Connection}\n    now:   {v.Before}\n    after: {v.After}"),
-                .. change.Removed.Select(flow => $"- {flow}"), .. change.Added.Select(flow => $"+ {flow}"),
+                .. change.Verdicts.Select(EscapedText (v) => $"  {v.Connection}\n    now:   {v.Before}\n    after: {v.After}\n"),
+                .. change.Removed.Select(EscapedText (flow) => $"  - {flow}\n"), .. change.Added.Select(EscapedText (flow) => $"  + {flow}\n"),
             ];
-            WriteList($"changes on {node}", lines, isVerbose, output);
+            WriteList($"changes on {node}", items, isVerbose, output);
         }
         foreach (var check in checks)
         {
             var problems = check.Where(result => result.Status >= CheckStatus.Warning).ToList();
             WriteList(check.Key, [.. problems.GroupBy(p => p.Message)
-                .Select(same => NodesOf(same) is { Length: > 0 } nodes ? $"{nodes}: {same.Key}" : same.Key)], isVerbose, output);
+                .Select(EscapedText (same) => $"  {(NodesOf(same) is { Length: > 0 } nodes ? $"{nodes}: " : "")}{same.Key}\n")], isVerbose, output);
             foreach (var remedy in problems.Select(p => p.Remedy).OfType<string>().Distinct().Take(isVerbose ? int.MaxValue : MaxLinesPerList))
                 output.Write($"  remedy: {remedy}\n");
         }
         if (!usesHelm && report.Results.Any(result => result.Remedy?.Contains("options.", StringComparison.Ordinal) == true))
-            output.Write("\nWithout Helm, options.NAME is the option NAME in the ConfigMap fabric-node.\n");
+            output.Write($"\nWithout Helm, options.NAME is the option NAME in the ConfigMap fabric-node.\n");
         var counts = checks.CountBy(check => check.Max(result => result.Status)).OrderBy(count => count.Key);
         output.Write($"\n{string.Join(", ", counts.Select(c => $"{c.Value} {(c.Key == CheckStatus.Warning ? "with warnings" : c.Key.ToString().ToLowerInvariant())}"))}\n");
     }
 
-    private static void WriteList(string heading, string[] lines, bool isVerbose, TextWriter output)
+    private static void WriteList(string heading, EscapedText[] items, bool isVerbose, TextOutput output)
     {
-        if (lines.Length > 0)
+        if (items.Length > 0)
             output.Write($"\n{heading}\n");
-        foreach (var line in isVerbose ? lines : lines.Take(MaxLinesPerList))
-            output.Write($"  {line}\n");
-        if (!isVerbose && lines.Length > MaxLinesPerList)
-            output.Write($"  and {lines.Length - MaxLinesPerList} more; --verbose shows all\n");
+        foreach (var item in isVerbose ? items : items.Take(MaxLinesPerList))
+            output.Write(item);
+        if (!isVerbose && items.Length > MaxLinesPerList)
+            output.Write($"  and {items.Length - MaxLinesPerList} more; --verbose shows all\n");
     }
 
     private static string NodesOf(IEnumerable<CheckResult> results) => results.Select(result => result.Node).OfType<string>().Distinct().ToList() switch

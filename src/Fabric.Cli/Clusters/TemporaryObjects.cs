@@ -102,7 +102,10 @@ internal sealed class TemporaryObjects : IAsyncDisposable
         string[] objects = _podSecurity is null ? ["pods,serviceaccounts", "-n", Namespace, "-l", $"{RunLabel}={_runName}"] : ["namespace", Namespace];
         // The cluster finishes the deletion by itself, and a node that is down would keep this command waiting.
         if (await _kubectl.TryRunAsync(["delete", .. objects, "--ignore-not-found", "--wait=false"], CancellationToken.None) is (not 0, _, var error))
-            ProgressLine.WriteMessage($"fabric: the temporary objects could not be deleted: {error}\nRun: kubectl delete {string.Join(' ', objects)}");
+        {
+            ProgressLine.WriteMessage($"fabric: the temporary objects could not be deleted: {error}");
+            ProgressLine.WriteMessage($"Run: kubectl delete {string.Join(' ', objects)}");
+        }
     }
 
     /// <summary>A new namespace, with copies of the Secrets that the image needs.</summary>

@@ -3,6 +3,7 @@ using System.CommandLine.Invocation;
 using System.CommandLine.Parsing;
 using System.Globalization;
 using Fabric.CommandLine;
+using Fabric.CommandLine.Output;
 
 namespace Fabric.Cli;
 
@@ -31,9 +32,14 @@ internal sealed class CompletionDirective : Directive
             // If there are other candidates, offer options only after a dash has been typed.
             if (word.Length == 0 && items.Any(i => !IsOption(i.Label)))
                 items = [.. items.Where(i => !IsOption(i.Label))];
-            var output = parseResult.InvocationConfiguration.Output;
+            var output = new TextOutput(parseResult.InvocationConfiguration.Output);
             foreach (var item in items)
-                output.Write(item.Detail is { Length: > 0 } text ? $"{item.Label}\t{Summary(text)}\n" : $"{item.Label}\n");
+            {
+                if (item.Detail is { Length: > 0 } text)
+                    output.Write($"{item.Label}\t{Summary(text)}\n");
+                else
+                    output.WriteLine(item.Label);
+            }
             return ExitCode.Ok;
         }
 

@@ -129,7 +129,7 @@ internal sealed class EventsCommand(CommonOptions common)
     /// <summary>Prints a node's events from the history server's archive of journals.</summary>
     /// <returns>False if the caller should query the node's agent instead.</returns>
     private async Task<bool> TryReadArchiveAsync(
-        AgentClient agent, NodeName node, EventQuery query, ParseResult parsed, StreamWriter output, DateTimeOffset now, CancellationToken cancellationToken)
+        AgentClient agent, NodeName node, EventQuery query, ParseResult parsed, TextOutput output, DateTimeOffset now, CancellationToken cancellationToken)
     {
         using var history = await ClusterHistory.OpenAsync(agent, RangeOf(query), cancellationToken);
         if (await history.RestoreAsync(node) is not { } restored)
@@ -140,7 +140,7 @@ internal sealed class EventsCommand(CommonOptions common)
 
     /// <summary>Merges the events of all nodes. Agents that don't respond are reported and skipped.</summary>
     private async Task<int> QueryAllNodesAsync(
-        EventQuery query, ParseResult parsed, StreamWriter output, DateTimeOffset now, CancellationToken cancellationToken)
+        EventQuery query, ParseResult parsed, TextOutput output, DateTimeOffset now, CancellationToken cancellationToken)
     {
         if (query.Follow)
             throw new CommandException(ExitCode.Usage, "--follow supports only one node: omit --all-nodes");
@@ -180,11 +180,11 @@ internal sealed class EventsCommand(CommonOptions common)
     }
 
     private Task PrintJournalsAsync(
-        string[] journals, EventQuery query, ParseResult parsed, StreamWriter output, DateTimeOffset now, CancellationToken cancellationToken) =>
+        string[] journals, EventQuery query, ParseResult parsed, TextOutput output, DateTimeOffset now, CancellationToken cancellationToken) =>
         WriteAsync([.. journals.Select(j => JournalFile.ReadAsync(j, query, cancellationToken))], query, parsed, output, now, cancellationToken);
 
     /// <param name="nodes">The events of each node.</param>
-    private async Task WriteAsync(IAsyncEnumerable<EventEntry>[] nodes, EventQuery query, ParseResult parsed, StreamWriter output, DateTimeOffset now,
+    private async Task WriteAsync(IAsyncEnumerable<EventEntry>[] nodes, EventQuery query, ParseResult parsed, TextOutput output, DateTimeOffset now,
         CancellationToken cancellationToken)
     {
         if (nodes.Length > 1 && (query.Since?.Ordering ?? query.Until?.Ordering) is not null)
@@ -200,7 +200,7 @@ internal sealed class EventsCommand(CommonOptions common)
         }
     }
 
-    private EventPrinter CreatePrinter(ParseResult parsed, TextWriter output, DateTimeOffset now, bool hasNodes) =>
+    private EventPrinter CreatePrinter(ParseResult parsed, TextOutput output, DateTimeOffset now, bool hasNodes) =>
         new(output, parsed.GetValue(common.Verbose), hasNodes, now);
 
     private EventQuery ParseQuery(ParseResult parsed, DateTimeOffset now)
@@ -218,6 +218,6 @@ internal sealed class EventsCommand(CommonOptions common)
         Add("follow", parsed.GetValue(_follow) ? "true" : null);
         Add("payload", parsed.GetValue(common.Verbose) || common.IsJson(parsed) ? "true" : null);
         var (query, error) = EventQueryText.Parse(parameters, now, TimeZoneInfo.Local);
-        return query ?? throw new CommandException(ExitCode.Usage, $"{error!.Error}\nSee: fabric events --help");
+        return query ?? throw new CommandException(ExitCode.Usage, [error!.Error, "See: fabric events --help"]);
     }
 }

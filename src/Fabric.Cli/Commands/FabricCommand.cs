@@ -35,12 +35,13 @@ internal static class FabricCommand
         }
         catch (CommandException e)
         {
-            await Console.Error.WriteLineAsync($"fabric: {e.Message}");
+            foreach (var (index, line) in e.Lines.Index())
+                ProgressLine.WriteMessage(index == 0 ? $"fabric: {line}" : line);
             return e.ExitCode;
         }
         catch (Exception e) when (e is HistoryException or JournalException or KubernetesException)
         {
-            await Console.Error.WriteLineAsync($"fabric: {e.Message}");
+            ProgressLine.WriteMessage($"fabric: {e.Message}");
             return e is HistoryException { IsOvsUnavailable: true } ? ExitCode.Unreachable : ExitCode.Failure;
         }
         catch (OperationCanceledException)
@@ -54,7 +55,7 @@ internal static class FabricCommand
         }
         catch (IOException e)
         {
-            await Console.Error.WriteLineAsync($"fabric: {e.Message}");
+            ProgressLine.WriteMessage($"fabric: {e.Message}");
             return ExitCode.Failure;
         }
     }
@@ -74,8 +75,8 @@ internal static class FabricCommand
         if (parsed.Errors.Count > 0 && parsed.Action is not HelpWithExamples)
         {
             foreach (var error in parsed.Errors)
-                await Console.Error.WriteLineAsync($"fabric: {error.Message}");
-            await Console.Error.WriteLineAsync($"See: {CommandPath(parsed)} --help");
+                ProgressLine.WriteMessage($"fabric: {error.Message}");
+            ProgressLine.WriteMessage($"See: {CommandPath(parsed)} --help");
             return ExitCode.Usage;
         }
         ProgressLine.Begin();
@@ -158,7 +159,7 @@ internal static class FabricCommand
         foreach (var feature in InstalledFeatures.Of<ICommandSource>())
             feature.AddTo(tree);
         var version = new Command("version", "Shows the version of this command. fabric status shows the agent's.");
-        version.SetAction(_ => Console.Out.Write($"{BuildVersion.Text}\n"));
+        version.SetAction(_ => TextOutput.Stdout.WriteLine(BuildVersion.Text));
         tree.Add(CommandGroup.Other, version, "fabric version");
         var help = root.Options.OfType<HelpOption>().Single();
         help.Action = new HelpWithExamples((HelpAction)help.Action!, tree);
@@ -166,7 +167,7 @@ internal static class FabricCommand
     }
 
     private static Command CreateQuery<T>(CommonOptions common, string name, string description, string path,
-        Func<JsonTypeInfo<T>> json, Action<T, TextWriter> write, Func<T, int>? exitCode = null)
+        Func<JsonTypeInfo<T>> json, Action<T, TextOutput> write, Func<T, int>? exitCode = null)
     {
         var command = new Command(name, description);
         command.SetAction((parsed, cancellationToken) =>

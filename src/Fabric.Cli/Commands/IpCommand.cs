@@ -72,7 +72,7 @@ internal static class IpCommand
         }
     }
 
-    private static void WriteClusterResult(IpHistoryResult owners, TextWriter output)
+    private static void WriteClusterResult(IpHistoryResult owners, TextOutput output)
     {
         if (owners.Allocations.IsEmpty)
             output.Write($"no pod got or released {owners.Address} in the recorded history; fabric explain ip {owners.Address} shows its current use\n");
@@ -80,7 +80,7 @@ internal static class IpCommand
             new CauseView(output, DateTimeOffset.UtcNow).Write(owners);
     }
 
-    private static void Write(IpHistoryResult result, TextWriter output, DateTimeOffset now)
+    private static void Write(IpHistoryResult result, TextOutput output, DateTimeOffset now)
     {
         if (result.Allocations.IsEmpty)
             output.Write($"no pod of this node held {result.Address} in the recorded history; fabric explain ip {result.Address} shows its current use\n");

@@ -26,7 +26,7 @@ internal sealed class JournalQueryRunner(CommonOptions common, HistoryOptions? h
     /// <param name="subjects">The pods, addresses or requests whose node is queried; empty for the local node.</param>
     /// <param name="write">Prints the result as text. The selected time and the journal's time range are printed below it.</param>
     public async Task RunAsync<T>(ParseResult parsed, Func<NodeHistory, Moment, Task<T>> evaluate, Func<JsonTypeInfo<T>> json,
-        Action<T, TextWriter, DateTimeOffset> write, CancellationToken cancellationToken, params QuerySubject[] subjects)
+        Action<T, TextOutput, DateTimeOffset> write, CancellationToken cancellationToken, params QuerySubject[] subjects)
         where T : IPointInTimeResult
     {
         var now = DateTimeOffset.UtcNow;

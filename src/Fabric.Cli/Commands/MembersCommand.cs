@@ -68,6 +68,6 @@ internal sealed class MembersCommand
         return ExitCode.Ok;
     }
 
-    private void Write(MembersResult result, ParseResult parsed, TextWriter output) =>
+    private void Write(MembersResult result, ParseResult parsed, TextOutput output) =>
         Tables.WriteMembers(result, parsed.GetValue(_common.Verbose), parsed.GetValue(_all), output);
 }

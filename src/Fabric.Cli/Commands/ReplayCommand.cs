@@ -66,7 +66,7 @@ internal sealed class ReplayCommand(CommonOptions common)
     }
 
     private async Task ReplayAsync(ParseResult parsed, NodeHistory history, EventBound? from, long last, DateTimeOffset now,
-        StreamWriter output, CancellationToken cancellationToken)
+        TextOutput output, CancellationToken cancellationToken)
     {
         var (isJson, step) = (common.IsJson(parsed), parsed.GetValue(_step));
         var state = await Replay.InitialStateAsync(history, from, cancellationToken);
@@ -104,7 +104,7 @@ internal sealed class ReplayCommand(CommonOptions common)
     {
         while (true)
         {
-            Console.Error.Write("Enter, a number, or q> ");
+            TextOutput.Stderr.Write($"Enter, a number, or q> ");
             switch (Console.In.ReadLine()?.Trim())
             {
                 case null or "q":

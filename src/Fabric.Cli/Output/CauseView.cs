@@ -3,7 +3,7 @@ using Fabric.CommandLine.Output;
 namespace Fabric.Cli;
 
 /// <summary>Prints the results of <c>fabric explain</c> and of address history queries as text.</summary>
-internal sealed class CauseView(TextWriter output, DateTimeOffset now)
+internal sealed class CauseView(TextOutput output, DateTimeOffset now)
 {
     private const int MaxFlows = 10;
 
@@ -20,7 +20,7 @@ internal sealed class CauseView(TextWriter output, DateTimeOffset now)
             else
                 output.Write($"{Humanize.ShortIds(result.Remark)}:\n");
             CauseLines.Write(finding.Chain, now, output);
-            output.Write("\n");
+            output.WriteLine();
         }
         if (result.Flows.IsEmpty)
             output.Write($"{result.Remark}\n");

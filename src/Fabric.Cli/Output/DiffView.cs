@@ -6,20 +6,20 @@ namespace Fabric.Cli;
 /// <summary>Shows what changed, grouped by cause: + is new, - is gone, ~ is changed.</summary>
 internal static class DiffView
 {
-    public static void Write(DiffResult result, TextWriter output, DateTimeOffset now)
+    public static void Write(DiffResult result, TextOutput output, DateTimeOffset now)
     {
         foreach (var group in result.Groups)
         {
-            output.Write(group.Cause is { } c
-                ? $"{Humanize.Time(c.Time, now)}  {Humanize.ShortIds(c.Text)}{(c.ObjectRef is { } o ? $" ({o})" : "")}\n"
-                : "the journal names no cause for these changes\n");
+            output.WriteLine(group.Cause is { } c
+                ? $"{Humanize.Time(c.Time, now)}  {Humanize.ShortIds(c.Text)}{(c.ObjectRef is { } o ? $" ({o})" : "")}"
+                : "the journal names no cause for these changes");
             foreach (var change in group.Changes)
             {
                 output.Write($"  {Sign(change)} {Describe(change)}\n");
             }
         }
         if (result.Groups.IsEmpty)
-            output.Write("no differences\n");
+            output.WriteLine("no differences");
         if (result.TransientPods > 0)
             output.Write($"{result.TransientPods} {(result.TransientPods == 1 ? "pod" : "pods")} came and went in between\n");
         if (!result.FlappedMembers.IsEmpty)

@@ -6,7 +6,7 @@ namespace Fabric.Cli;
 
 /// <summary>One line for each event: its time, the time since the same request's previous event, the entity, and what happened.</summary>
 /// <param name="hasNodes">Whether the events come from several nodes, so that each line needs the node's name.</param>
-internal sealed class EventPrinter(TextWriter output, bool verbose, bool hasNodes, DateTimeOffset now)
+internal sealed class EventPrinter(TextOutput output, bool verbose, bool hasNodes, DateTimeOffset now)
 {
     private const int NodeColumns = 12;
 
@@ -20,8 +20,8 @@ internal sealed class EventPrinter(TextWriter output, bool verbose, bool hasNode
     public void Write(EventEntry e)
     {
         var node = hasNodes ? $"{e.Node,-NodeColumns}  " : "";
-        var line = $"{Humanize.Time(e.Time, now)}  {TrackElapsed(e),10}  {node}{Humanize.ShortIds(e.Stream.Value),-27}  {Humanize.ShortIds(e.Text)}";
-        output.Write($"{Terminal.Truncate(line, _columns)}\n");
+        EscapedText line = $"{Humanize.Time(e.Time, now)}  {TrackElapsed(e),10}  {node}{Humanize.ShortIds(e.Stream.Value),-27}  {Humanize.ShortIds(e.Text)}";
+        output.WriteLine(Terminal.Truncate(line.ToString(), _columns));
         if (!verbose)
             return;
         output.Write($"    #{e.Ordering} {e.Manifest} of {e.Stream}#{e.SequenceNr}, hlc {e.Hlc}, correlation {e.Correlation}"

@@ -8,7 +8,7 @@ namespace Fabric.Cli;
 /// <summary>Prints the results of <c>fabric journal</c> as text.</summary>
 internal static class JournalView
 {
-    public static void WriteInfo(JournalInfo info, DateTimeOffset now, TextWriter output)
+    public static void WriteInfo(JournalInfo info, DateTimeOffset now, TextOutput output)
     {
         void Line(string name, string value) => output.Write($"{name,-11}{value}\n");
         string Time(DateTimeOffset? time) => Humanize.Time(time, now);
@@ -31,19 +31,19 @@ internal static class JournalView
             Line("gaps", "none");
         foreach (var gap in info.Gaps)
             Line("gap", $"{Time(gap.From)} to {Time(gap.To)}: {gap.Reason}");
-        output.Write("\n");
+        output.WriteLine();
         var days = new Table("DAY (UTC)", "EVENTS", "SIZE");
         foreach (var day in journal.Days)
             days.Add(day.Day.ToString("yyyy-MM-dd", CultureInfo.InvariantCulture), $"{day.Events}", Humanize.Bytes(day.Bytes));
         days.Write(output);
-        output.Write("\n");
+        output.WriteLine();
         var kinds = new Table("EVENT", "COUNT");
         foreach (var kind in journal.Kinds)
             kinds.Add(kind.Manifest, $"{kind.Events}");
         kinds.Write(output);
     }
 
-    public static void WriteCheckResult(JournalCheckResult result, TextWriter output)
+    public static void WriteCheckResult(JournalCheckResult result, TextOutput output)
     {
         if (result.IsIntact)
             output.Write($"{result.Path} is intact: {result.Events} events\n");
@@ -52,7 +52,7 @@ internal static class JournalView
     }
 
     /// <summary>One line for each finding, with the last intact state snapshot before it.</summary>
-    public static void WriteFindings(string path, ImmutableArray<JournalFinding> findings, TextWriter output)
+    public static void WriteFindings(string path, ImmutableArray<JournalFinding> findings, TextOutput output)
     {
         output.Write($"{path} is damaged: {findings.Length} findings\n");
         var table = new Table("TABLE", "ROW", "EVENT", "STREAM", "NUMBER", "LAST STATE BEFORE", "FINDING");

@@ -27,7 +27,7 @@ internal sealed record ScratchSwitchInfo(
 /// <summary>Prints the results of <c>fabric replay</c> as text.</summary>
 internal static class ReplayView
 {
-    public static void WriteStep(ReplayedEvent replayed, DateTimeOffset now, TextWriter output)
+    public static void WriteStep(ReplayedEvent replayed, DateTimeOffset now, TextOutput output)
     {
         var e = replayed.Event.Envelope;
         output.Write($"#{e.Ordering} {Humanize.Time(e.Hlc.Time, now)}  {Humanize.ShortIds($"{e.Stream}: {replayed.Event.Event.Describe()}")}\n");
@@ -35,11 +35,15 @@ internal static class ReplayView
             output.Write($"    {Humanize.ShortIds(change)}\n");
     }
 
-    public static void WriteSummary(ReplaySummary s, DateTimeOffset now, TextWriter output) => output.Write(
-        $"\nafter {s.Events} events, at #{s.Ordering} {Humanize.Time(s.Time, now)}: {s.Ports} ports ({s.ReadyPorts} ready), "
-        + $"{s.Addresses} addresses held, {s.Tunnels} tunnels, {s.Flows} flows\n{(s.StoppedAt is { } stop ? $"{stop}\n" : "")}");
+    public static void WriteSummary(ReplaySummary s, DateTimeOffset now, TextOutput output)
+    {
+        output.Write($"\nafter {s.Events} events, at #{s.Ordering} {Humanize.Time(s.Time, now)}: {s.Ports} ports ({s.ReadyPorts} ready), "
+            + $"{s.Addresses} addresses held, {s.Tunnels} tunnels, {s.Flows} flows\n");
+        if (s.StoppedAt is { } stop)
+            output.WriteLine(stop);
+    }
 
-    public static void WriteScratchSwitch(ScratchSwitchInfo s, DateTimeOffset now, TextWriter output)
+    public static void WriteScratchSwitch(ScratchSwitchInfo s, DateTimeOffset now, TextOutput output)
     {
         output.Write($"{s.Bridge} after event #{s.Ordering}, {Humanize.Time(s.Time, now)}: "
             + $"{s.Flows} flows, {s.Ports} ports, in {s.Folder}\n\n");

@@ -6,7 +6,7 @@ namespace Fabric.Cli;
 /// <summary>Prints the node summary of <c>fabric status</c>.</summary>
 internal static class StatusView
 {
-    public static void Write(StatusResult s, TextWriter output)
+    public static void Write(StatusResult s, TextOutput output)
     {
         void Line(string name, string value) => output.Write($"{name,-13}{value}\n");
 

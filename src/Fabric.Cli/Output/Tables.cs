@@ -8,7 +8,7 @@ namespace Fabric.Cli;
 internal static class Tables
 {
     /// <param name="all">Whether to include removed members that no longer have a pod CIDR.</param>
-    public static void WriteMembers(MembersResult result, bool verbose, bool all, TextWriter output)
+    public static void WriteMembers(MembersResult result, bool verbose, bool all, TextOutput output)
     {
         // Akka membership is available only for the current state, and not with --remoting-address off.
         var hasAgents = result.Members.Any(m => m.Agent is not null);
@@ -32,9 +32,10 @@ internal static class Tables
                 table.Add([name, state, .. agent, since, underlay, pods, reason]);
         }
         table.Write(output);
-        output.Write(result.AsOf is null
-            ? $"as seen by {result.Node}; * runs the cluster's singletons\nstore: {Humanize.StoreStatus(result.Cluster, result.At)}\n"
-            : $"as seen by {result.Node}; * ran the cluster's singletons\n");
+        if (result.AsOf is null)
+            output.Write($"as seen by {result.Node}; * runs the cluster's singletons\nstore: {Humanize.StoreStatus(result.Cluster, result.At)}\n");
+        else
+            output.Write($"as seen by {result.Node}; * ran the cluster's singletons\n");
     }
 
     /// <summary>Describes an agent's Akka membership, which often shows a failure before the lease expires.</summary>
@@ -45,7 +46,7 @@ internal static class Tables
             : $"unreachable from {string.Join(", ", agent.UnreachableFrom)} since {Humanize.Time(agent.Since, at)}")
             + (verbose ? $", member slot {agent.MemberSlot}{(agent.IsControl ? " (control)" : "")}" : "");
 
-    public static void WriteNetworks(NetworksResult result, TextWriter output)
+    public static void WriteNetworks(NetworksResult result, TextOutput output)
     {
         var table = new Table("NETWORK", "VNI", "SUBNET", "GATEWAY", "BLOCKS", "CLAIMED", "NODES");
         foreach (var n in result.Networks)
@@ -61,7 +62,7 @@ internal static class Tables
         output.Write($"as seen by {result.Node}; store: {Humanize.StoreStatus(result.Cluster, result.At)}\n");
     }
 
-    public static void WriteMesh(MeshResult result, TextWriter output)
+    public static void WriteMesh(MeshResult result, TextOutput output)
     {
         output.Write($"{result.Node}: VTEP {Humanize.List(result.Vteps)}, pods {Humanize.List(result.PodCidrs)}, "
             + $"{result.Overlay ?? "no overlay yet"}{(result.Vni is { } vni ? $" VNI {vni}" : "")}\n");
@@ -80,7 +81,7 @@ internal static class Tables
         static string[] CellIf(bool isShown, string cell) => isShown ? [cell] : [];
     }
 
-    public static void WritePorts(PortsResult result, bool verbose, TextWriter output)
+    public static void WritePorts(PortsResult result, bool verbose, TextOutput output)
     {
         var columns = InstalledFeatures.Of<IPortsView>().Select(f => f.ColumnOf(result)).OfType<TableColumn<PortEntry>>().ToList();
         var table = verbose
@@ -106,14 +107,14 @@ internal static class Tables
         : port.VirtualNetwork is { } network ? $"{port.Network} ({network})"
         : port.Network?.Value;
 
-    public static void WriteIps(IpsResult result, TextWriter output)
+    public static void WriteIps(IpsResult result, TextOutput output)
     {
         var pools = new Table("POOL", "CIDR", "USED", "FREE", "QUARANTINED");
         foreach (var p in result.Pools)
             pools.Add(p.Pool.Key, p.Blocks is { } blocks ? $"{p.Cidr} and {blocks.Length - 1} more" : p.Cidr?.ToString(), $"{p.Used}",
                 p.Free == long.MaxValue ? "2^63 or more" : p.Free.ToString(CultureInfo.InvariantCulture), $"{p.Quarantined}");
         pools.Write(output);
-        output.Write("\n");
+        output.WriteLine();
         var addresses = new Table("ADDRESS", "STATE", "POD", "OWNER", "SINCE");
         foreach (var e in result.Pools.SelectMany(p => p.Addresses))
             addresses.Add(e.Address.ToString(), e.State == "resting" ? "quarantined" : e.State, e.Pod?.ToString(),
@@ -122,7 +123,7 @@ internal static class Tables
     }
 
     /// <summary>Lists the actors below their parents.</summary>
-    public static void WriteActors(ActorsResult result, TextWriter output)
+    public static void WriteActors(ActorsResult result, TextOutput output)
     {
         var table = new Table("ACTOR", "STATE", "PERSISTENCE ID", "SEQUENCE NR", "MAILBOX", "RESTARTS", "LAST FAILURE");
         var parent = "";
@@ -140,7 +141,7 @@ internal static class Tables
 
     /// <summary>One flow per line as ovs-ofctl accepts it, with the cause in a comment.</summary>
     /// <remarks>Drift is a difference between the bridge and the flows that the agent programmed. A foreign flow is one that it did not program.</remarks>
-    public static void WriteFlows(FlowsResult result, TextWriter output)
+    public static void WriteFlows(FlowsResult result, TextOutput output)
     {
         var lastHeading = "";
         foreach (var f in result.Flows)

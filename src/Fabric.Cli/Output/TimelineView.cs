@@ -5,7 +5,7 @@ using Fabric.History;
 namespace Fabric.Cli;
 
 /// <summary>Prints a pod's attach and detach attempts, stage by stage, with a bar that shows where the time went.</summary>
-internal sealed class TimelineView(TextWriter output, DateTimeOffset now)
+internal sealed class TimelineView(TextOutput output, DateTimeOffset now)
 {
     private const int BarWidth = 24;
 

@@ -8,10 +8,10 @@ namespace Fabric.Cli;
 internal static class TraceView
 {
     /// <summary>A node's journal knows only the pod CIDRs of other nodes, not their pods.</summary>
-    private const string RemotePodHint = "  to find a pod of another node, add --all-nodes, or --journal FILE for each node\n";
+    private const string RemotePodHint = "  to find a pod of another node, add --all-nodes, or --journal FILE for each node";
 
     /// <param name="hasAllNodes">Whether the journals of all nodes were read.</param>
-    public static void Write(TraceResult trace, bool verbose, bool hasAllNodes, TextWriter output)
+    public static void Write(TraceResult trace, bool verbose, bool hasAllNodes, TextOutput output)
     {
         var now = DateTimeOffset.UtcNow;
         output.Write($"{trace.Query}\nevaluated by {trace.Evaluator}; "
@@ -20,12 +20,12 @@ internal static class TraceView
             output.Write($"{node.Node} recorded nothing from {Humanize.Time(node.Gap!.From, now)} to {Humanize.Time(node.Gap.To, now)}: {node.Gap.Reason}\n");
         WriteHops("the packet", trace.Packet, verbose, output);
         WriteHops("the answer", trace.Reply, verbose, output);
-        output.Write("\n");
+        output.WriteLine();
         WriteVerdict(trace, hasAllNodes, output);
     }
 
     /// <summary>Prints the verdict. If the packet or its reply was dropped, also prints the responsible flow and its cause.</summary>
-    public static void WriteVerdict(TraceResult trace, bool hasAllNodes, TextWriter output)
+    public static void WriteVerdict(TraceResult trace, bool hasAllNodes, TextOutput output)
     {
         if (trace is { Address: { } address, Packet: not null })
             output.Write($"{address}\n");
@@ -37,7 +37,7 @@ internal static class TraceView
         foreach (var warning in trace.Warnings)
             output.Write($"  ! {warning}\n");
         if (trace is { Packet: null, Service: null, Address: null } && !hasAllNodes)
-            output.Write(RemotePodHint);
+            output.WriteLine(RemotePodHint);
         if (trace is { Packet: null, Cause: { } untracedCause })
             CauseLines.Write(untracedCause, DateTimeOffset.UtcNow, output);
         foreach (var feature in InstalledFeatures.Of<ITraceView>())
@@ -49,7 +49,7 @@ internal static class TraceView
             CauseLines.Write(cause, DateTimeOffset.UtcNow, output);
     }
 
-    private static void WriteHops(string heading, TracedPath? path, bool verbose, TextWriter output)
+    private static void WriteHops(string heading, TracedPath? path, bool verbose, TextOutput output)
     {
         if (path is null)
             return;
@@ -65,7 +65,7 @@ internal static class TraceView
                 foreach (var change in step.Changes)
                     output.Write($"    {"",-15} {change}\n");
             }
-            output.Write(hop.Out is { } next ? $"    → {next}\n" : "    ✗ dropped\n");
+            output.WriteLine(hop.Out is { } next ? $"    → {next}" : "    ✗ dropped");
         }
     }
 

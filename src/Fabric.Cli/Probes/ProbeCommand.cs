@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.CommandLine;
 using System.Globalization;
 using System.Text.Json;
+using Fabric.CommandLine.Output;
 
 namespace Fabric.Cli;
 
@@ -33,7 +34,7 @@ internal static class ProbeCommand
             var client = new ProbeClient(request.Token, ProbeClient.DefaultTimeout);
             var results = await Task.WhenAll(request.Probes.Select(probe => client.RunAsync(probe, cancellationToken)));
             var mtu = File.Exists(MtuFile) ? int.Parse(File.ReadAllText(MtuFile), CultureInfo.InvariantCulture) : 0;
-            Console.Out.Write($"{JsonSerializer.Serialize(new ProbeResponse(mtu, errors, [.. results]), ProbeJson.Default.ProbeResponse)}\n");
+            TextOutput.Stdout.WriteLine(JsonSerializer.Serialize(new ProbeResponse(mtu, errors, [.. results]), ProbeJson.Default.ProbeResponse));
         }
     }
 }

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 using Fabric.Actors;
 using Fabric.CommandLine.Checks;
 using Fabric.CommandLine.Sources;
@@ -9,7 +10,7 @@ using Fabric.Messages;
 namespace Fabric.Cli;
 
 /// <summary>Redacts all files of a support bundle with the same pseudonyms, so that logs and objects still match the journals.</summary>
-internal sealed class BundleRedactor(SupportBundle bundle, Redaction redaction)
+internal sealed partial class BundleRedactor(SupportBundle bundle, Redaction redaction)
 {
     private static readonly Dictionary<string, string> s_kinds = new()
     {
@@ -49,12 +50,18 @@ internal sealed class BundleRedactor(SupportBundle bundle, Redaction redaction)
             if (ReadJson(file) is { } json)
                 await File.WriteAllTextAsync(redacted, Redact(json)!.ToJsonString(s_indented), cancellationToken);
             else
-                await File.WriteAllLinesAsync(redacted, File.ReadLines(file).Select(redaction.Redact), cancellationToken);
+                await File.WriteAllLinesAsync(redacted, File.ReadLines(file).Select(RedactLine), cancellationToken);
             File.Move(redacted, file, overwrite: true);
         }
         foreach (var folder in bundle.NodeFolders)
             Directory.Move(folder, Path.Combine(Path.GetDirectoryName(folder)!, redaction.Learn("node", Path.GetFileName(folder))));
     }
+
+    /// <summary>Redacts the text between escape sequences, whose letters and digits would hide a name or an address that follows them.</summary>
+    private string RedactLine(string line) => string.Concat(EscapeSequence().Split(line).Select((part, i) => i % 2 == 0 ? redaction.Redact(part) : part));
+
+    [GeneratedRegex(@"(\\(?:n|r|t|u[0-9a-fA-F]{4}))")]
+    private static partial Regex EscapeSequence();
 
     private async Task RedactJournalAsync(string journal, CancellationToken cancellationToken)
     {

@@ -70,7 +70,7 @@ internal sealed class NodeCollector(string journal, string adminSocket, string o
                 or SystemCallException or IOException or UnauthorizedAccessException)
             {
                 File.Delete(Path.Combine(folder, name));
-                missing.Add($"{name}: {e.Message.ReplaceLineEndings(" ")}");
+                missing.Add($"{name}: {Printable.Escape(e.Message)}");
                 bundle.ReportMissing(name, e.Message);
             }
         }

@@ -91,7 +91,7 @@ internal sealed class SupportBundleCommand(CommonOptions common, Kubectl kubectl
         return isComplete ? ExitCode.Ok : ExitCode.Unreachable;
     }
 
-    private static void Write(SupportBundleResult result, TextWriter output)
+    private static void Write(SupportBundleResult result, TextOutput output)
     {
         foreach (var missing in result.Missing)
             output.Write($"missing: {missing}\n");

@@ -18,16 +18,11 @@ public static class OperationCommand
                 .Select(p => $"{p.Name}={Uri.EscapeDataString(p.Value!)}"));
             using var agent = tree.Common.Connect(parsed);
             var (body, result) = await agent.PostAsync($"{path}?{query}", AdminJson.Default.AdminOperationResult, cancellationToken);
+            await using var output = StdoutStream.Buffered();
             if (tree.Common.IsJson(parsed))
-            {
-                await using var stdout = new StdoutStream();
-                await stdout.WriteAsync(body, cancellationToken);
-            }
+                output.WriteDocument(body);
             else
-            {
-                await using var output = StdoutStream.Buffered();
-                output.Write($"{result.Message}\n");
-            }
+                output.WriteLine(result.Message);
             return ExitCode.Ok;
         });
         tree.SetExamples(command, examples);

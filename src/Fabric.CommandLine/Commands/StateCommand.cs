@@ -13,7 +13,7 @@ namespace Fabric.CommandLine.Commands;
 /// <param name="queryJournal">Computes the result from a journal.</param>
 /// <param name="write">Writes the result as human-readable text.</param>
 public sealed class StateCommand<T>(CommonOptions common, string path, Func<JsonTypeInfo<T>> json,
-    Func<HistoricalResults, ParseResult, CancellationToken, Task<T>> queryJournal, Action<T, ParseResult, TextWriter> write)
+    Func<HistoricalResults, ParseResult, CancellationToken, Task<T>> queryJournal, Action<T, ParseResult, TextOutput> write)
     where T : IPointInTimeResult
 {
     private readonly HistoryOptions _history = new();
@@ -73,7 +73,7 @@ public sealed class StateCommand<T>(CommonOptions common, string path, Func<Json
         Write(Select is null ? result : Select(parsed, result), parsed, output);
     }
 
-    private void Write(T result, ParseResult parsed, TextWriter output)
+    private void Write(T result, ParseResult parsed, TextOutput output)
     {
         if (common.IsJson(parsed))
         {
@@ -103,8 +103,10 @@ public sealed class StateCommand<T>(CommonOptions common, string path, Func<Json
         await using var output = StdoutStream.Buffered();
         foreach (var (index, (node, result)) in shown.Index())
         {
+            if (!common.IsJson(parsed) && index > 0)
+                output.WriteLine();
             if (!common.IsJson(parsed))
-                output.Write($"{(index > 0 ? "\n" : "")}{node}:\n");
+                output.WriteLine($"{node}:");
             Write(result, parsed, output);
         }
 

@@ -7,7 +7,7 @@ namespace Fabric.CommandLine.Output;
 /// <summary>Prints causal chains: the newest event first, each cause indented below its effect.</summary>
 public static class CauseLines
 {
-    public static void Write(CauseChain chain, DateTimeOffset now, TextWriter output, string indent = "  ")
+    public static void Write(CauseChain chain, DateTimeOffset now, TextOutput output, string indent = "  ")
     {
         foreach (var link in chain.Links)
         {

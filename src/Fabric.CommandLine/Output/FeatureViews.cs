@@ -13,7 +13,7 @@ public interface IMeshView : IContribution
     TableColumn<PeerEntry>? ColumnOf(MeshResult mesh) => null;
 
     /// <summary>Writes details below the table.</summary>
-    void WriteDetails(MeshResult mesh, TextWriter output);
+    void WriteDetails(MeshResult mesh, TextOutput output);
 }
 
 /// <summary>A feature's contribution to the output of <c>fabric ports --verbose</c>.</summary>
@@ -27,5 +27,5 @@ public interface IPortsView : IContribution
 public interface ITraceView : IContribution
 {
     /// <summary>Writes indented lines below the verdict.</summary>
-    void WriteDetails(TraceResult trace, TextWriter output);
+    void WriteDetails(TraceResult trace, TextOutput output);
 }

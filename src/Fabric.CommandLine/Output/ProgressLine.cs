@@ -37,13 +37,13 @@ public static class ProgressLine
         }
     }
 
-    /// <summary>Replaces the progress line with a permanent line.</summary>
+    /// <summary>Writes one line to standard error, in place of the progress line.</summary>
     public static void WriteMessage(string line)
     {
         lock (s_lock)
         {
             Hide();
-            Console.Error.Write($"{line}\n");
+            TextOutput.Stderr.WriteLine(line);
         }
     }
 

@@ -9,7 +9,7 @@ namespace Fabric.CommandLine.Output;
 public static class ResultPrinter
 {
     public static async Task WriteAsync<T>(
-        CommonOptions common, ParseResult parsed, T result, Func<JsonTypeInfo<T>> json, Action<T, TextWriter> write)
+        CommonOptions common, ParseResult parsed, T result, Func<JsonTypeInfo<T>> json, Action<T, TextOutput> write)
     {
         await using var output = StdoutStream.Buffered();
         if (common.IsJson(parsed))

@@ -34,5 +34,5 @@ public sealed class StdoutStream : WriteOnlyStream
     }
 
     /// <summary>Standard output that is written when it is flushed or full.</summary>
-    public static StreamWriter Buffered() => new(new StdoutStream(), bufferSize: 16 * 1024);
+    public static TextOutput Buffered() => new(new StreamWriter(new StdoutStream(), bufferSize: 16 * 1024));
 }

@@ -1,4 +1,5 @@
 using System.Text;
+using Fabric.Messages;
 
 namespace Fabric.CommandLine.Output;
 
@@ -9,10 +10,10 @@ public sealed class Table(params string[] headers)
 
     /// <summary>An empty or missing cell is shown as "-", so that columns can be counted.</summary>
     public void Add(params string?[] cells) =>
-        _rows.Add([.. headers.Select((_, i) => string.IsNullOrEmpty(cells.ElementAtOrDefault(i)) ? "-" : cells[i]!)]);
+        _rows.Add([.. headers.Select((_, i) => string.IsNullOrEmpty(cells.ElementAtOrDefault(i)) ? "-" : Printable.Escape(cells[i]!))]);
 
     /// <param name="columns">The width at which lines are truncated. By default, the output is the same on a terminal and in a pipe.</param>
-    public void Write(TextWriter output, int columns = int.MaxValue)
+    public void Write(TextOutput output, int columns = int.MaxValue)
     {
         var widths = headers.Select((h, i) => _rows.Select(r => r[i].Length).Append(h.Length).Max()).ToArray();
         WriteRow(output, headers, widths, columns);
@@ -20,7 +21,7 @@ public sealed class Table(params string[] headers)
             WriteRow(output, row, widths, columns);
     }
 
-    private static void WriteRow(TextWriter output, string[] cells, int[] widths, int columns)
+    private static void WriteRow(TextOutput output, string[] cells, int[] widths, int columns)
     {
         var line = new StringBuilder();
         for (var i = 0; i < cells.Length; i++)
@@ -29,6 +30,6 @@ public sealed class Table(params string[] headers)
             if (i < cells.Length - 1)
                 line.Append(' ', widths[i] - cells[i].Length + 2);
         }
-        output.Write($"{Terminal.Truncate(line.ToString(), columns)}\n");
+        output.WriteLine(Terminal.Truncate(line.ToString(), columns));
     }
 }

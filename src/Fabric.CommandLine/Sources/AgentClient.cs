@@ -205,7 +205,7 @@ public sealed class AgentClient : IDisposable
             null => (e.Message, NotRunningHint),
             _ => (socket.Message, NotRunningHint),
         };
-        return new CommandException(ExitCode.Unreachable, $"no agent at {_socketPath}: {reason}\n{advice}", e);
+        return new CommandException(ExitCode.Unreachable, [$"no agent at {_socketPath}: {reason}", .. advice.Split('\n')], e);
     }
 
     private const string NotRunningHint =

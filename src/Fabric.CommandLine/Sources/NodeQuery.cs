@@ -18,14 +18,14 @@ public static class NodeQuery
     /// <param name="select">Selects the requested part of a result; null selects all of it.</param>
     /// <returns>The highest exit code of all results; <see cref="ExitCode.Unreachable"/> if an agent did not answer.</returns>
     public static async Task<int> QueryAndPrintAsync<T>(CommonOptions common, ParseResult parsed, string path, JsonTypeInfo<T> json,
-        Action<T, TextWriter> write, Func<T, int>? exitCode, CancellationToken cancellationToken, string headingPrefix = "",
+        Action<T, TextOutput> write, Func<T, int>? exitCode, CancellationToken cancellationToken, string headingPrefix = "",
         Func<T, T>? select = null)
     {
         using var agent = common.Connect(parsed, allowAllNodes: true);
         if (!parsed.GetValue(common.AllNodes))
         {
             var (body, result) = await agent.GetAsync(path, json, cancellationToken);
-            await PrintAsync(common, parsed, ApplySelection(body, ref result), result, write, null, cancellationToken);
+            await PrintAsync(common, parsed, ApplySelection(body, ref result), result, write, []);
             return exitCode?.Invoke(result) ?? ExitCode.Ok;
         }
         var code = ExitCode.Ok;
@@ -34,8 +34,8 @@ public static class NodeQuery
         {
             if (await request.Answer is (var body, var result, null))
             {
-                await PrintAsync(common, parsed, ApplySelection(body!, ref result!), result, write, $"{(isFirst ? "" : "\n")}{headingPrefix}{request.Node}:\n",
-                    cancellationToken);
+                var heading = $"{headingPrefix}{request.Node}:";
+                await PrintAsync(common, parsed, ApplySelection(body!, ref result!), result, write, isFirst ? [heading] : ["", heading]);
                 code = Math.Max(code, exitCode?.Invoke(result!) ?? ExitCode.Ok);
             }
             else
@@ -74,11 +74,11 @@ public static class NodeQuery
         ProgressLine.End();
         if (common.IsJson(parsed))
         {
-            await using var stdout = new StdoutStream();
-            var line = JsonSerializer.SerializeToUtf8Bytes(new UnresponsiveNode(node, error), AdminJson.Default.UnresponsiveNode);
-            await stdout.WriteAsync((byte[])[.. line, (byte)'\n'], cancellationToken);
+            await using var output = StdoutStream.Buffered();
+            output.WriteLine(JsonSerializer.Serialize(new UnresponsiveNode(node, error), AdminJson.Default.UnresponsiveNode));
+            await output.FlushAsync(cancellationToken);
         }
-        await Console.Error.WriteLineAsync($"fabric: node {node} did not answer: {error}");
+        ProgressLine.WriteMessage($"fabric: node {node} did not answer: {error}");
     }
 
     /// <summary>Queries several nodes concurrently. A node that does not respond has an error instead of a result.</summary>
@@ -125,17 +125,16 @@ public static class NodeQuery
         }
     }
 
-    private static async Task PrintAsync<T>(CommonOptions common, ParseResult parsed, byte[] body, T result, Action<T, TextWriter> write,
-        string? heading, CancellationToken cancellationToken)
+    private static async Task PrintAsync<T>(CommonOptions common, ParseResult parsed, byte[] body, T result, Action<T, TextOutput> write, string[] heading)
     {
+        await using var output = StdoutStream.Buffered();
         if (common.IsJson(parsed))
         {
-            await using var stdout = new StdoutStream();
-            await stdout.WriteAsync(body, cancellationToken);
+            output.WriteDocument(body);
             return;
         }
-        await using var output = StdoutStream.Buffered();
-        output.Write(heading);
+        foreach (var line in heading)
+            output.WriteLine(line);
         write(result, output);
     }
 }

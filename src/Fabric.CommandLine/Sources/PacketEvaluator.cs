@@ -36,7 +36,7 @@ public sealed class PacketEvaluator : IAsyncDisposable
         catch (UnixctlException e)
         {
             throw new CommandException(ExitCode.Unreachable,
-                $"{e.Message}\nSet its run directory with --ovs-run-dir, or use --at -1s to trace the flows recorded in the journal", e);
+                [e.Message, "Set its run directory with --ovs-run-dir, or use --at -1s to trace the flows recorded in the journal"], e);
         }
     }
 

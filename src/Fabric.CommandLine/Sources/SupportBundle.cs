@@ -3,6 +3,7 @@ using System.Collections.Immutable;
 using System.Formats.Tar;
 using System.IO.Compression;
 using Fabric.CommandLine.Checks;
+using Fabric.CommandLine.Output;
 using Fabric.History;
 using Fabric.Messages;
 
@@ -32,7 +33,7 @@ public sealed class SupportBundle : IDisposable
     public string FolderOf(string node) => Directory.CreateDirectory(Path.Combine(Root, "nodes", node)).FullName;
 
     /// <summary>Records an item that could not be collected. Thread-safe.</summary>
-    public void ReportMissing(string item, string reason) => _missing.Enqueue($"{item}: {reason.ReplaceLineEndings(" ")}");
+    public void ReportMissing(string item, string reason) => _missing.Enqueue($"{item}: {Printable.Escape(reason)}");
 
     public void WriteMissing()
     {
@@ -40,10 +41,25 @@ public sealed class SupportBundle : IDisposable
             File.WriteAllLines(Path.Combine(Root, MissingFile), Missing);
     }
 
+    /// <summary>Escapes the text files (<see cref="Printable"/>), and writes the archive.</summary>
     public async Task PackAsync(Stream output, CancellationToken cancellationToken)
     {
+        foreach (var file in Directory.GetFiles(Root, "*", SearchOption.AllDirectories).Where(file => !IsDatabase(Path.GetFileName(file))))
+            await EscapeAsync(file, cancellationToken);
         await using var gzip = new GZipStream(output, CompressionLevel.Fastest, leaveOpen: true);
         await TarFile.CreateFromDirectoryAsync(Root, gzip, includeBaseDirectory: true, cancellationToken);
+    }
+
+    private async Task EscapeAsync(string file, CancellationToken cancellationToken)
+    {
+        var (escaped, buffer) = (Path.Combine(ScratchFolder, "escaped"), new char[16 * 1024]);
+        using (var reader = File.OpenText(file))
+        {
+            await using var output = new TextOutput(File.CreateText(escaped));
+            while (await reader.ReadAsync(buffer, cancellationToken) is > 0 and var length)
+                output.WriteDocument(new string(buffer, 0, length));
+        }
+        File.Move(escaped, file, overwrite: true);
     }
 
     /// <summary>Only the owner can read the file. It is deleted on failure.</summary>

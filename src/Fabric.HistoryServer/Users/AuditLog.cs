@@ -5,7 +5,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.HistoryServer;
 
-/// <summary>Logs each query with its user, before it is answered. Values are JSON strings, so that a user can't forge a line.</summary>
+/// <summary>Logs each query with its user, before it is answered. Values are JSON strings, so that a user can't forge a field.</summary>
 internal sealed partial class AuditLog(ServerMetrics metrics, ILogger<AuditLog> log)
 {
     /// <param name="ns">The namespace of a query by a team (a namespace-scoped user); null for the whole cluster.</param>

@@ -8,9 +8,6 @@ namespace Fabric.Kubernetes;
 /// <summary>Writes a Kubernetes Event only once, even if several agents report it.</summary>
 public static class DeduplicatedEvent
 {
-    /// <summary>The API's limit for a note.</summary>
-    private const int MaxCharacters = 1024;
-
     /// <summary>Creates the Event unless it exists. Its name is derived from the object, the text and the occurrence id.</summary>
     /// <exception cref="KubernetesException">It could not be written.</exception>
     public static async Task WriteAsync(
@@ -23,7 +20,7 @@ public static class DeduplicatedEvent
         // Events about cluster-scoped objects belong in the default namespace.
         var newEvent = new EventObject(
             new ObjectMeta(string.Create(CultureInfo.InvariantCulture, $"{name}.{hash}"), involved.Namespace ?? "default"), involved, content.Reason,
-            text.Length <= MaxCharacters ? text : text[..(MaxCharacters - 1)] + "…", content.Type, new EventSource("fabric-node", node.Value), now, now, 1,
+            text, content.Type, new EventSource("fabric-node", node.Value), now, now, 1,
             "fabric.cni.dev/fabric-node", node.Value);
         try
         {

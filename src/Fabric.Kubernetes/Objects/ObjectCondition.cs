@@ -1,3 +1,6 @@
+using System.Text.Json.Serialization;
+using Fabric.Messages;
+
 namespace Fabric.Kubernetes;
 
 /// <summary>One condition of an object's status (Kubernetes API conventions, "Typical status properties").</summary>
@@ -10,5 +13,9 @@ public sealed record ObjectCondition(
     string Status,
     string? Reason = null,
     string? Message = null,
-    DateTimeOffset? LastTransitionTime = null,
-    DateTimeOffset? LastHeartbeatTime = null);
+    [property: JsonPropertyOrder(1)] DateTimeOffset? LastTransitionTime = null,
+    [property: JsonPropertyOrder(1)] DateTimeOffset? LastHeartbeatTime = null)
+{
+    /// <summary>Always escaped, because kubectl prints it and it may quote a tenant.</summary>
+    public string? Message { get; init => field = Printable.Escape(value); } = Printable.Escape(Message);
+}

@@ -15,8 +15,9 @@ public static class StatusPatch
     {
         var (previous, status) = (old.FirstOrDefault(c => c.Type == Ready), isReady ? "True" : "False");
         var since = previous?.Status == status && previous.LastTransitionTime is { } transitionTime ? transitionTime : now;
-        var all = old.Where(c => c.Type != Ready).Append(new ObjectCondition(Ready, status, reason, message, since));
-        return (new JsonArray([.. all.Select(ToJson)]), (previous?.Status, previous?.Reason, previous?.Message) == (status, reason, message));
+        var ready = new ObjectCondition(Ready, status, reason, message, since);
+        var all = old.Where(c => c.Type != Ready).Append(ready);
+        return (new JsonArray([.. all.Select(ToJson)]), (previous?.Status, previous?.Reason, previous?.Message) == (status, reason, ready.Message));
     }
 
     public static ApiPatch Patch(string content) => new ApiPatch.Merge(Encoding.UTF8.GetBytes(content));

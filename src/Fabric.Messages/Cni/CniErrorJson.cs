@@ -23,23 +23,17 @@ public static class CniErrorJson
         return Encoding.UTF8.GetBytes(json.Append("}\n").ToString());
     }
 
-    // RFC 8259, section 7: quotation mark, reverse solidus and control characters must be escaped, nothing else.
+    // The runtime decodes the text and copies it into logs and Events, so the decoded text must be printable too.
     private static void Quote(StringBuilder json, string text)
     {
         json.Append('"');
-        foreach (var c in text)
+        foreach (var c in Printable.Escape(text))
         {
             if (c is '"' or '\\')
                 json.Append('\\').Append(c);
-            else if (c == '\n')
-                json.Append("\\n");
-            else if (c < ' ')
-                json.Append("\\u00").Append(HexDigit(c >> 4)).Append(HexDigit(c & 15));
             else
                 json.Append(c);
         }
         json.Append('"');
     }
-
-    private static char HexDigit(int value) => (char)(value < 10 ? '0' + value : 'a' + value - 10);
 }

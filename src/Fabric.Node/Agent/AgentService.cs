@@ -1,5 +1,6 @@
 using System.Runtime.ExceptionServices;
 using Fabric.Agent.Options;
+using Fabric.CommandLine.Output;
 using Fabric.Datapath;
 using Fabric.Messages;
 using Microsoft.Extensions.Hosting;
@@ -24,7 +25,7 @@ internal sealed class AgentService(NodeOptions options, ILoggerFactory loggers, 
                 return 0;
             if (_failure is not AgentException)
                 ExceptionDispatchInfo.Throw(_failure);
-            Console.Error.WriteLine($"fabric-node: {_failure.Message}");
+            TextOutput.Stderr.WriteLine($"fabric-node: {_failure.Message}");
             return 1;
         }
     }

@@ -4,6 +4,7 @@ using Fabric.Actors;
 using Fabric.Agent.Base;
 using Fabric.Agent.Features;
 using Fabric.Agent.Options;
+using Fabric.CommandLine.Output;
 using Fabric.History;
 using Fabric.Messages;
 using Fabric.Node.Install;
@@ -43,7 +44,7 @@ public sealed class CheckCommands(string version, TimeProvider time)
                 FirewallCheck.Run(),
                 .. CniConfigurationCheck.Run(options, host, File.ReadAllText("/proc/self/mountinfo")),
             ], network.Underlay) { NeighborTables = network.NeighborTables() };
-            Console.WriteLine(JsonSerializer.Serialize(report, CheckJson.Default.NodeReport));
+            TextOutput.Stdout.WriteLine(JsonSerializer.Serialize(report, CheckJson.Default.NodeReport));
             return report.Results.Any(r => r.Status == CheckStatus.Failed) ? 1 : 0;
         });
         return command;
@@ -69,16 +70,17 @@ public sealed class CheckCommands(string version, TimeProvider time)
                 var hasOptions = NodeOptionSpecs.All.Any(spec => spec.Name != "state-dir" && !raw.IsDefault(spec.Name));
                 if (isComplete && hasOptions && await dryRun.ValidateOptionsAsync(cancellationToken) is [_, ..] refusals)
                 {
-                    await Console.Error.WriteLineAsync(string.Join('\n', refusals.Select(refusal => $"fabric-node: {refusal}")));
+                    foreach (var refusal in refusals)
+                        TextOutput.Stderr.WriteLine($"fabric-node: {refusal}");
                     return 2;
                 }
                 var report = await dryRun.RunAsync(cancellationToken);
-                Console.WriteLine(JsonSerializer.Serialize(report, CheckJson.Default.DryRunReport));
+                TextOutput.Stdout.WriteLine(JsonSerializer.Serialize(report, CheckJson.Default.DryRunReport));
                 return 0;
             }
             catch (Exception e) when (e is HistoryException or JournalException)
             {
-                await Console.Error.WriteLineAsync($"fabric-node: {e.Message}");
+                TextOutput.Stderr.WriteLine($"fabric-node: {e.Message}");
                 return 1;
             }
         });
@@ -106,7 +108,7 @@ public sealed class CheckCommands(string version, TimeProvider time)
         var errors = new List<string>();
         raw = RawOptions.Read(parsed, new Dictionary<string, Option<string?>>(), parsed.GetValue(_config), errors, refusesUnknown: true);
         var options = new NodeOptionsParser(raw, errors).Parse(Environment.MachineName);
-        errors.ForEach(error => Console.Error.WriteLine($"fabric-node: {error}"));
+        errors.ForEach(error => TextOutput.Stderr.WriteLine($"fabric-node: {error}"));
         return options;
     }
 }

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Fabric.Agent.Options;
+using Fabric.CommandLine.Output;
 
 namespace Fabric.Node.Install;
 
@@ -30,12 +31,12 @@ public static class FindRuntimeCommand
             {
                 var hostFiles = new HostFileSystem(parsed.GetValue(host)!.TrimEnd('/'));
                 var mounts = File.ReadAllText("/proc/self/mountinfo");
-                new RuntimeLinks(parsed.GetValue(stateDir)!).Write(RuntimeDirectories.Find(hostFiles, mounts), hostFiles, mounts, Console.WriteLine);
+                new RuntimeLinks(parsed.GetValue(stateDir)!).Write(RuntimeDirectories.Find(hostFiles, mounts), hostFiles, mounts, TextOutput.Stdout.WriteLine);
                 return 0;
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
-                Console.Error.WriteLine($"fabric-node: {e.Message}");
+                TextOutput.Stderr.WriteLine($"fabric-node: {e.Message}");
                 return 1;
             }
         });

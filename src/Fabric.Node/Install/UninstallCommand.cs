@@ -3,6 +3,7 @@ using System.Net;
 using System.Runtime.InteropServices;
 using Fabric.Agent.Features;
 using Fabric.Agent.Options;
+using Fabric.CommandLine.Output;
 using Fabric.Kubernetes;
 using Fabric.Linux;
 using Fabric.Linux.Netlink;
@@ -50,7 +51,7 @@ internal static class UninstallCommand
             using var nodeCleanup = CreateNodeCleanup(raw, features, errors, time);
             if (!raw.Text("ovs-db")!.StartsWith("unix:/", StringComparison.Ordinal))
                 errors.Add($"{raw.Source("ovs-db")}: '{raw.Text("ovs-db")}' must be unix: and the absolute path of a socket");
-            errors.ForEach(error => Console.Error.WriteLine($"fabric-node: {error}"));
+            errors.ForEach(error => TextOutput.Stderr.WriteLine($"fabric-node: {error}"));
             if (errors.Count > 0)
                 return 2;
             Uninstallation CreateUninstallation(Action<string> report) => new(raw.Text("state-dir")!, [raw.Text("cni-socket")!, raw.Text("admin-socket")!],
@@ -60,8 +61,8 @@ internal static class UninstallCommand
             };
             if (!parsed.GetValue(stay))
             {
-                return await TryAsync(CreateUninstallation(Console.WriteLine), parsed.GetValue(force),
-                    m => Console.Error.WriteLine($"fabric-node: {m}"), cancellationToken) ? 0 : 1;
+                return await TryAsync(CreateUninstallation(TextOutput.Stdout.WriteLine), parsed.GetValue(force),
+                    m => TextOutput.Stderr.WriteLine($"fabric-node: {m}"), cancellationToken) ? 0 : 1;
             }
             await using var probe = IPEndPoint.TryParse(parsed.GetValue(health)!, out var address) ? new UninstallationProbe(address) : null;
             return await RetryThenWaitAsync(CreateUninstallation, parsed.GetValue(force), probe, time, cancellationToken);
@@ -90,7 +91,7 @@ internal static class UninstallCommand
                 lines.Add(isClean ? "nothing of Fabric is left on this node" : $"retrying every {RetryInterval.TotalSeconds:0} s");
                 var text = string.Join('\n', lines);
                 if (text != lastOutput)
-                    Console.WriteLine(text);
+                    lines.ForEach(TextOutput.Stdout.WriteLine);
                 lastOutput = text;
                 await Task.Delay(isClean && isProbeUpdated ? Timeout.InfiniteTimeSpan : RetryInterval, time, stopping.Token);
             }

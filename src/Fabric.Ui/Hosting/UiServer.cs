@@ -42,8 +42,8 @@ internal static class UiServer
         var auth = new SessionAuthenticator();
         await using var app = await StartAsync(request.Port, cluster, auth, cancellationToken);
         ProgressLine.End();
-        Console.Out.Write($"{app.Urls.Single()}/?{SessionAuthenticator.TokenParameter}={auth.Token}\n");
-        await Console.Error.WriteLineAsync("The link works once. Ctrl-C stops the web UI.");
+        TextOutput.Stdout.Write($"{app.Urls.Single()}/?{SessionAuthenticator.TokenParameter}={auth.Token}\n");
+        ProgressLine.WriteMessage("The link works once. Ctrl-C stops the web UI.");
         try
         {
             await firstRead;
@@ -89,7 +89,7 @@ internal static class UiServer
         // Use the empty builder, so that only the command line configures the server, not files or the environment.
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions { ApplicationName = typeof(UiServer).Assembly.GetName().Name });
         builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, port));
-        builder.Logging.AddSimpleConsole().SetMinimumLevel(LogLevel.Warning)
+        builder.Logging.AddSimpleConsole().EscapeMessages().SetMinimumLevel(LogLevel.Warning)
             // Don't log startup failures, which are already reported as exceptions.
             .AddFilter("Microsoft.Extensions.Hosting", LogLevel.None);
         builder.Services.Configure<Microsoft.Extensions.Logging.Console.ConsoleLoggerOptions>(o => o.LogToStandardErrorThreshold = LogLevel.Trace);

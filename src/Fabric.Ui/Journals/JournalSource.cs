@@ -62,7 +62,7 @@ internal sealed class JournalSource : IAsyncDisposable
         {
             await source.RefreshAsync(cancellationToken);
             return source.Nodes.IsEmpty
-                ? throw new CommandException(ExitCode.Unreachable, string.Join("\n", source.Missing.Select(m => $"no journal of node {m.Key}: {m.Value}")))
+                ? throw new CommandException(ExitCode.Unreachable, [.. source.Missing.Select(m => $"no journal of node {m.Key}: {m.Value}")])
                 : source;
         }
         catch

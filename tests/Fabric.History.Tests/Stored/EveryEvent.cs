@@ -17,18 +17,20 @@ internal static class EveryEvent
         "address-assigned-1", "ofport-assigned-1", "attachment-ready-1",
     ];
 
+    /// <param name="edit">Changes each sample before it is written.</param>
     /// <returns>The final state.</returns>
-    public static async Task<NodeState> WriteAsync(string path)
+    public static async Task<NodeState> WriteAsync(string path, Func<IEvent, IEvent>? edit = null)
     {
+        edit ??= e => e;
         await using var journal = SqliteNodeJournal.Open(path);
         await journal.RaiseLevelAsync(FormatLevel.Newest, CancellationToken.None);
         var node = new SampleNode(journal);
         var at = 0;
         foreach (var sample in NodeEventSamples.All.Values)
-            await node.HappenAsync(StreamOf(sample), "r1", at += 10, sample);
+            await node.HappenAsync(StreamOf(sample), "r1", at += 10, edit(sample));
         await journal.SaveSnapshotAsync(NodeStateSnapshot.Of(node.State), CancellationToken.None);
         foreach (var name in s_finalEvents)
-            await node.HappenAsync(StreamOf(NodeEventSamples.All[name]), "r2", at += 10, NodeEventSamples.All[name]);
+            await node.HappenAsync(StreamOf(NodeEventSamples.All[name]), "r2", at += 10, edit(NodeEventSamples.All[name]));
         var gap = (FlowEvent.HistoryGap)NodeEventSamples.All["history-gap-1"] with { Programmed = [] };
         await node.HappenAsync(StreamOf(gap), "-", at += 10, gap);
         await node.ProgramAsync(at += 10);

@@ -36,7 +36,32 @@ public sealed class LogFormatTests
     [InlineData("json")]
     public void The_log_level_applies_to_each_format(string format) => Assert.Empty(LogOutage(("log-format", format), ("log-level", "error")));
 
-    private static string LogOutage(params (string Name, string Value)[] flags)
+    [Fact]
+    public void A_text_line_escapes_its_values_and_its_exception()
+    {
+        var text = Log(LogMarker);
+
+        Assert.EndsWith($"Z warn: tenant[0] it is {Marker.Escaped} System.FormatException: {Marker.Escaped}\n", text, StringComparison.Ordinal);
+        Marker.AssertHarmless(text);
+    }
+
+    [Fact]
+    public void A_JSON_line_escapes_its_values_and_keeps_them_exact()
+    {
+        var text = Log(LogMarker, ("log-format", "json"));
+
+        Marker.AssertHarmless(text);
+        var line = JsonNode.Parse(text)!;
+        Assert.Equal(($"it is {Marker.Text}", Marker.Text), ($"{line["Message"]}", $"{line["State"]!["Value"]}"));
+    }
+
+    private static void LogMarker(ILoggerFactory loggers) =>
+        loggers.CreateLogger("tenant").LogWarning(new FormatException(Marker.Text), "it is {Value}", Marker.Text);
+
+    private static string LogOutage(params (string Name, string Value)[] flags) =>
+        Log(loggers => new AgentTelemetry(loggers, new JournalHealth()).SwitchLost(Reason), flags);
+
+    private static string Log(Action<ILoggerFactory> write, params (string Name, string Value)[] flags)
     {
         var options = new NodeOptionsParser(AgentTestOptions.Raw(flags), []).Parse("node")!;
         using var output = new StringWriter();
@@ -45,7 +70,7 @@ public sealed class LogFormatTests
         var loggers = services.GetRequiredService<ILoggerFactory>();
         loggers.AddProvider(new CapturedConsole(services.GetServices<ConsoleFormatter>().Single(formatter => formatter.Name == format), output));
 
-        new AgentTelemetry(loggers, new JournalHealth()).SwitchLost(Reason);
+        write(loggers);
 
         return output.ToString();
     }

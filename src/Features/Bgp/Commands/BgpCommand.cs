@@ -32,7 +32,7 @@ internal static class BgpCommand
         }
         : throw new CommandException(ExitCode.Usage, $"'{text}' is not an IP address: write one such as 192.0.2.10");
 
-    private static void Write(BgpResult result, bool isVerbose, TextWriter output)
+    private static void Write(BgpResult result, bool isVerbose, TextOutput output)
     {
         var sessions = new Table("PEER", "NEIGHBOR", "AS", "STATE", "BFD", "SENT", "LEARNED", "SINCE");
         var sent = result.Routes.SelectMany(route => route.Targets).CountBy(target => target.Session).ToDictionary();
@@ -50,10 +50,13 @@ internal static class BgpCommand
             output.Write($"\nlearned from {session.Name}: {string.Join(", ", session.Learned)}\n");
         string[] problems = [.. result.Sessions.Where(s => s.Reason is not null).Select(s => $"{s.Name} is {s.State}: {s.Reason}"), .. result.Conditions];
         if (problems.Length > 0)
-            output.Write($"\n{string.Join('\n', problems)}\n");
+        {
+            foreach (var line in problems.Prepend(""))
+                output.WriteLine(line);
+        }
     }
 
-    private static void WriteRoutes(BgpResult result, bool isVerbose, TextWriter output)
+    private static void WriteRoutes(BgpResult result, bool isVerbose, TextOutput output)
     {
         if (result.Routes.IsEmpty)
             return;
@@ -65,7 +68,7 @@ internal static class BgpCommand
             foreach (var peers in route.Targets.GroupBy(target => target.FormatAttributes(), target => target.Session))
                 routes.Add($"{route.Prefix}", $"{route.Kind}", route.Object, Humanize.List(peers), peers.Key.Length > 0 ? peers.Key : null);
         }
-        output.Write('\n');
+        output.WriteLine();
         routes.Write(output);
         if (!isVerbose && result.Routes.Length > MaxRoutes)
             output.Write($"and {result.Routes.Length - MaxRoutes} more; --verbose shows all\n");

@@ -42,13 +42,16 @@ internal sealed class PolicyRemedies(Func<NodeName?, string?, PodInfo?> labelsOf
         if (steps is [{ Edit: { } edit } only])
             return new Remedy($"{DiagnosisText.Sentence(only.Advice).TrimEnd('.')}:", edit);
         var advice = steps.Where(step => step.Manifest is null).Select(step => DiagnosisText.Sentence(step.Advice)).ToList();
-        var manifests = steps.Select(step => step.Manifest).OfType<string>().ToList();
+        var manifests = steps.Select(step => step.Manifest).OfType<string[]>().ToList();
         var prefix = steps.Length > 1 ? "The policies of both ends deny it. " : "";
         if (manifests.Count == 0)
             return new Remedy(prefix + string.Join(' ', advice));
         var lead = steps[0].Warning is { } warning ? $"{DiagnosisText.Sentence(warning)} To apply it:" : "To allow just this:";
         return new Remedy(prefix + (advice is [var other] ? $"{other} For the other end:" : lead),
-            $"echo {DiagnosisText.ShellQuote($"\n{string.Join("\n---\n", manifests)}\n")} | kubectl apply -f -");
+            $"echo {DiagnosisText.ShellQuoteLines(["", .. manifests.SelectMany(lines => lines.Prepend("---")).Skip(1), ""])} | kubectl apply -f -")
+        {
+            IsMultiline = true,
+        };
     }
 
     private Step StepFor(ClientRoute route, Leg? leg, PacketOutcome.Dropped dropped)
@@ -93,8 +96,8 @@ internal sealed class PolicyRemedies(Func<NodeName?, string?, PodInfo?> labelsOf
         return new Step(advice, ManifestOf(verdict with { Connection = verdict.Connection with { Port = port } }, pod, endpoints, service.Key));
     }
 
-    /// <returns>Null if no further NetworkPolicy can allow the connection.</returns>
-    private static string? ManifestOf(PolicyVerdict verdict, PodInfo pod, PodInfo? peer, string peerName)
+    /// <returns>The lines; null if no further NetworkPolicy can allow the connection.</returns>
+    private static string[]? ManifestOf(PolicyVerdict verdict, PodInfo pod, PodInfo? peer, string peerName)
     {
         if (PolicyRemedy.SpecFor(verdict, pod, peer) is not { } spec)
             return null;
@@ -106,12 +109,13 @@ internal sealed class PolicyRemedies(Func<NodeName?, string?, PodInfo?> labelsOf
             "apiVersion: networking.k8s.io/v1", "kind: NetworkPolicy", $"metadata: {{name: {name}, namespace: \"{pod.Namespace}\"}}", "spec:",
             .. spec.Select(line => $"  {line}"),
         ];
-        return string.Join('\n', lines);
+        // Kubernetes has no such names or labels, and some shells' echo would expand their escape sequences into further lines of YAML.
+        return lines.Any(line => line.Any(Printable.NeedsEscape)) ? null : lines;
     }
 
     /// <summary>The remedy for one end of the connection.</summary>
     /// <param name="Advice">The text to show if there is no NetworkPolicy manifest.</param>
     /// <param name="Edit">The command that opens the policy which the advice is about.</param>
     /// <param name="Warning">What the manifest allows besides the connection.</param>
-    private sealed record Step(string Advice, string? Manifest = null, string? Edit = null, string? Warning = null);
+    private sealed record Step(string Advice, string[]? Manifest = null, string? Edit = null, string? Warning = null);
 }

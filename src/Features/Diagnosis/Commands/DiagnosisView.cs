@@ -1,3 +1,5 @@
+using Fabric.CommandLine.Output;
+
 namespace Fabric.Diagnosis;
 
 /// <summary>Prints a diagnosis: the summary, then the causing change, the evidence and the remedy.</summary>
@@ -6,11 +8,10 @@ internal static class DiagnosisView
     private const int MaxIncidents = 10;
 
     /// <param name="isSurvey">Whether the incidents are of different connections.</param>
-    public static void Write(DiagnosisResult result, bool isSurvey, bool isVerbose, TextWriter output)
+    public static void Write(DiagnosisResult result, bool isSurvey, bool isVerbose, TextOutput output)
     {
-        // Names and values come from the cluster's users, and must not control the terminal.
         foreach (var line in Lines(result, isSurvey, isVerbose ? int.MaxValue : MaxIncidents))
-            output.Write($"{string.Concat(line.Select(letter => char.IsControl(letter) ? ' ' : letter)).TrimEnd()}\n");
+            output.WriteLine(line.TrimEnd(' '));
     }
 
     private static IEnumerable<string> Lines(DiagnosisResult result, bool isSurvey, int maxIncidents)
@@ -42,6 +43,6 @@ internal static class DiagnosisView
         .. incident.Changes.SelectMany(change => change.Fields.Select(field => $"          {field}").Prepend($"{DiagnosisText.Time(change.At)}  {change}")),
         .. incident.Evidence,
         .. incident.From is null && incident.Changes.IsEmpty ? ["An earlier --since shows when it began."] : Array.Empty<string>(),
-        .. incident.Remedy is { } remedy ? ["", remedy.Text, .. remedy.Command?.Split('\n').Select(line => $"  {line}") ?? []] : Array.Empty<string>(),
+        .. incident.Remedy is { } remedy ? ["", remedy.Text, .. remedy.CommandLines.Select(line => $"  {line}")] : Array.Empty<string>(),
     ];
 }

@@ -204,11 +204,11 @@ internal sealed class WhyCommand(CommonOptions common)
         return ResultPrinter.WriteAsync(common, parsed, property.AddTo(corrected, result), () => DiagnosisJson.Default.WhyResult, (_, output) =>
         {
             Write(output);
-            output.Write("\nBy the rules alone: ");
+            output.Write($"\nBy the rules alone: ");
             WhyView.Write(events, output);
         });
 
-        void Write(TextWriter output) => DiagnosisView.Write(result, parsed.GetValue(_target) is null, parsed.GetValue(common.Verbose), output);
+        void Write(TextOutput output) => DiagnosisView.Write(result, parsed.GetValue(_target) is null, parsed.GetValue(common.Verbose), output);
     }
 
     private Task<int> ExplainAddressAsync(ParseResult parsed, string address, CancellationToken cancellationToken)

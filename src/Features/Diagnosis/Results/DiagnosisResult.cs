@@ -63,7 +63,15 @@ public sealed record Incident(Cause Cause, string Reason, DateTimeOffset? From, 
 
 /// <summary>A suggested fix for an incident.</summary>
 /// <param name="Command">Can be pasted into a shell.</param>
-public sealed record Remedy(string Text, string? Command = null);
+public sealed record Remedy(string Text, string? Command = null)
+{
+    /// <summary>Whether the line breaks in <see cref="Command"/> are Fabric's own. Otherwise they come from a value, and are shown escaped.</summary>
+    [JsonIgnore]
+    public bool IsMultiline { get; init; }
+
+    [JsonIgnore]
+    public string[] CommandLines => Command is null ? [] : IsMultiline ? Command.Split('\n') : [Command];
+}
 
 [JsonConverter(typeof(JsonStringEnumConverter<DiagnosisStatus>))]
 public enum DiagnosisStatus

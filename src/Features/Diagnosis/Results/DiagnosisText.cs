@@ -33,10 +33,20 @@ public static class DiagnosisText
         _ => $"{char.ToUpperInvariant(text[0])}{text[1..]}.",
     };
 
-    /// <summary>Quotes text as a single shell argument.</summary>
-    public static string ShellQuote(string text) => text.Length > 0 && text.All(letter => char.IsAsciiLetterOrDigit(letter) || "-_./=,:".Contains(letter))
-        ? text
-        : $"'{text.Replace("'", @"'\''", StringComparison.Ordinal)}'";
+    /// <summary>Quotes text as a single shell argument, on one line.</summary>
+    public static string ShellQuote(string text)
+    {
+        if (text.Length > 0 && text.All(letter => char.IsAsciiLetterOrDigit(letter) || "-_./=,:".Contains(letter)))
+            return text;
+        if (!text.Any(Printable.NeedsEscape))
+            return ShellQuoteLines([text]);
+        // A quote is written in octal, so that a shell without $'…' still reads one argument.
+        return $"$'{Printable.Escape(text.Replace(@"\", @"\\", StringComparison.Ordinal).Replace("'", @"\047", StringComparison.Ordinal))}'";
+    }
+
+    /// <summary>Quotes lines as a single shell argument. A line break within a line is escaped.</summary>
+    public static string ShellQuoteLines(IEnumerable<string> lines) =>
+        $"'{string.Join('\n', lines.Select(Printable.Escape)).Replace("'", @"'\''", StringComparison.Ordinal)}'";
 
     /// <summary>The arguments of kubectl for an object NAMESPACE/NAME.</summary>
     public static string KubectlArgs(string key) => key.Split('/', 2) is [var ns, var name] ? $"-n {ShellQuote(ns)} {ShellQuote(name)}" : ShellQuote(key);

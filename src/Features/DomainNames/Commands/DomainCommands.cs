@@ -47,7 +47,7 @@ internal sealed class DomainCommands : ICommandSource, IConditionCheck
             : entry => entry.Pod == text || entry.Answer.Names.Any(name => DomainPattern.Matches(pattern, name));
     }
 
-    private static void Write(DomainsResult result, string? selected, bool isVerbose, TextWriter output)
+    private static void Write(DomainsResult result, string? selected, bool isVerbose, TextOutput output)
     {
         var now = DateTimeOffset.UtcNow;
         var table = new Table(["POD", "NAME", "ADDRESS", "STATUS", "EXPIRES", .. isVerbose ? ["ANSWERED", "TTL", "ALIASES"] : Array.Empty<string>(),
@@ -64,8 +64,8 @@ internal sealed class DomainCommands : ICommandSource, IConditionCheck
         else if (selected is not null)
             output.Write($"no DNS answer on {result.Node} matches {selected}\n");
         else
-            output.Write($"no DNS answers on {result.Node}. The agent records them for pods whose policy rules have domain names, "
-                + "or for all pods with --dns-records on\n");
+            output.WriteLine($"no DNS answers on {result.Node}. The agent records them for pods whose policy rules have domain names, "
+                + "or for all pods with --dns-records on");
 
         if (result.Resolvers is { IsEmpty: false } resolvers)
             output.Write($"\ntrusted resolvers: {string.Join(", ", resolvers)}\n");

@@ -15,7 +15,7 @@ internal sealed class EncryptionCommands : ICommandSource, IMeshView, ICondition
     public CheckResult Evaluate(string node, bool isTrue, string message) =>
         isTrue ? CheckResult.Pass("encryption", message) : CheckResult.Fail("encryption", message, $"kubectl fabric --node {node} mesh");
 
-    public void WriteDetails(MeshResult mesh, TextWriter output)
+    public void WriteDetails(MeshResult mesh, TextOutput output)
     {
         if (mesh.Encryption is not { } local)
             return;

@@ -10,13 +10,13 @@ internal static class EncryptionView
 
     private const int ShortKeyLength = 8;
 
-    public static void Write(EncryptionReport report, bool isVerbose, DateTimeOffset now, TextWriter output)
+    public static void Write(EncryptionReport report, bool isVerbose, DateTimeOffset now, TextOutput output)
     {
         var pairs = report.Spans.GroupBy(span => (span.Node, span.Peer)).ToList();
         var source = report.Nodes is [var only] ? $"the journal of {only}" : $"the journals of {report.Nodes.Length} nodes";
         output.Write($"From {Humanize.Time(report.From, now)} to {Humanize.Time(report.To, now)}, by {source}:\n");
-        output.Write(pairs.Count == 0 ? "there were no tunnels between nodes, so encryption can't be verified for this period.\n"
-            : $"{pairs.Count(pair => pair.All(span => span.Protection == PairProtection.Refused))} of {pairs.Count} pairs refused plaintext all the time.\n");
+        output.WriteLine(pairs.Count == 0 ? "there were no tunnels between nodes, so encryption can't be verified for this period."
+            : $"{pairs.Count(pair => pair.All(span => span.Protection == PairProtection.Refused))} of {pairs.Count} pairs refused plaintext all the time.");
         var limit = isVerbose ? int.MaxValue : MaxRows;
         WriteRows("Plaintext refused", ["NODE", "PEER", "FROM", "TO", "NODE'S KEY", "PEER'S KEY"], limit, output,
         [
@@ -37,7 +37,7 @@ internal static class EncryptionView
             Humanize.List(keys.Select(key => isVerbose ? $"{key}" : $"{$"{key}"[..ShortKeyLength]}…")) is { Length: > 0 } text ? text : null;
     }
 
-    private static void WriteRows(string title, string[] columns, int limit, TextWriter output, string?[][] rows)
+    private static void WriteRows(string title, string[] columns, int limit, TextOutput output, string?[][] rows)
     {
         if (rows.Length == 0)
             return;

@@ -73,7 +73,7 @@ internal sealed class ObserveCommand(CommonOptions common)
     {
         ProgressLine.End();
         foreach (var warning in traffic.Warnings(time => Humanize.Time(time, DateTimeOffset.UtcNow)))
-            await Console.Error.WriteLineAsync($"fabric: {warning}");
+            ProgressLine.WriteMessage($"fabric: {warning}");
     }
 
     private async Task<int> RunAsync(ParseResult parsed, CancellationToken cancellationToken)
@@ -106,18 +106,18 @@ internal sealed class ObserveCommand(CommonOptions common)
         return traffic.Unresponsive.IsEmpty ? ExitCode.Ok : ExitCode.Unreachable;
     }
 
-    private void Write(ParseResult parsed, ClusterTraffic traffic, TextWriter output)
+    private void Write(ParseResult parsed, ClusterTraffic traffic, TextOutput output)
     {
         var (isJson, records) = (common.IsJson(parsed), traffic.Records);
         var limit = parsed.GetValue(_limit) ?? (isJson ? int.MaxValue : DefaultRows);
         var top = parsed.GetValue(_top) is { } groups ? TrafficSummary.Of(records, GroupOf(groups)) : default;
         if (isJson && !top.IsDefault)
-            output.Write(JsonSerializer.Serialize(
-                new TopTalkers([.. top.Take(limit)], traffic.Omitted, traffic.Losses, traffic.Unresponsive), TopTalkersJson.Default.TopTalkers) + "\n");
+            output.WriteLine(JsonSerializer.Serialize(
+                new TopTalkers([.. top.Take(limit)], traffic.Omitted, traffic.Losses, traffic.Unresponsive), TopTalkersJson.Default.TopTalkers));
         else if (isJson)
             WriteJson(records.TakeLast(limit), output);
         else if (records.IsEmpty)
-            output.Write("no flow record matches in that time range\n");
+            output.WriteLine("no flow record matches in that time range");
         else if (!top.IsDefault)
             TrafficView.WriteTop(top.Take(limit), output);
         else
@@ -125,7 +125,7 @@ internal sealed class ObserveCommand(CommonOptions common)
         if (!isJson && (top.IsDefault ? records.Length : top.Length) - limit is > 0 and var more)
             output.Write($"and {more} {(top.IsDefault ? "earlier" : "smaller")} ones; --limit shows more\n");
         if (!isJson && top.IsDefault && records.Any(r => r.Flow.Verdict == TrafficVerdict.Denied))
-            output.Write("--verdict denied --why shows the change that caused the newest denial\n");
+            output.WriteLine("--verdict denied --why shows the change that caused the newest denial");
     }
 
     private async Task FollowAsync(
@@ -137,12 +137,15 @@ internal sealed class ObserveCommand(CommonOptions common)
         {
             await WarnAsync(traffic);
             if (isFirst)
-                await Console.Error.WriteLineAsync("Showing new traffic until Ctrl-C. --since shows the past.");
+                ProgressLine.WriteMessage("Showing new traffic until Ctrl-C. --since shows the past.");
             isFirst = false;
             if (common.IsJson(parsed))
                 WriteJson(traffic.Records, output);
             else
-                output.Write(string.Concat(traffic.Records.Select(record => $"{TrafficView.FormatLine(record, DateTimeOffset.UtcNow)}\n")));
+            {
+                foreach (var record in traffic.Records)
+                    output.WriteLine(TrafficView.FormatLine(record, DateTimeOffset.UtcNow));
+            }
             await output.FlushAsync(cancellationToken);
         }
     }
@@ -180,7 +183,7 @@ internal sealed class ObserveCommand(CommonOptions common)
         }
     }
 
-    private static void WriteJson(IEnumerable<TrafficRecord> records, TextWriter output)
+    private static void WriteJson(IEnumerable<TrafficRecord> records, TextOutput output)
     {
         foreach (var record in records)
             output.Write($"{JsonSerializer.Serialize(record, TrafficJson.Default.TrafficRecord)}\n");

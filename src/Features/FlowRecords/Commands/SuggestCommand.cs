@@ -59,7 +59,7 @@ internal sealed class SuggestCommand(CommonOptions common)
         var suggestion = PolicySuggestion.Of(traffic.Records, ns, parsed.GetValue(_audit), pods, translation, isForTeam: common.Team is not null);
         await ObserveCommand.WarnAsync(traffic);
         foreach (var note in suggestion.Notes)
-            await Console.Error.WriteLineAsync($"fabric: {note}");
+            ProgressLine.WriteMessage($"fabric: {note}");
         if (suggestion.Policies.IsEmpty)
         {
             throw new CommandException(ExitCode.Failure, traffic.Records.Any(record => record.Flow.Verdict == TrafficVerdict.Denied)
@@ -67,7 +67,7 @@ internal sealed class SuggestCommand(CommonOptions common)
                 : $"no labelled pod of namespace {ns} has recorded traffic: check -n and --since");
         }
         await using var output = StdoutStream.Buffered();
-        output.Write(ManifestText.Format(suggestion.Policies, common.IsJson(parsed)));
+        output.WriteDocument(ManifestText.Format(suggestion.Policies, common.IsJson(parsed)));
         return traffic.Unresponsive.IsEmpty ? ExitCode.Ok : ExitCode.Unreachable;
     }
 
@@ -88,7 +88,7 @@ internal sealed class SuggestCommand(CommonOptions common)
         }
         catch (CommandException e)
         {
-            await Console.Error.WriteLineAsync($"fabric: the selectors are compared only with pods that had traffic: {e.Message}");
+            ProgressLine.WriteMessage($"fabric: the selectors are compared only with pods that had traffic: {e.Message}");
         }
         foreach (var other in others)
         {

@@ -5,7 +5,7 @@ namespace Fabric.FlowRecords;
 /// <summary>Flow records as tables.</summary>
 internal static class TrafficView
 {
-    public static void Write(IEnumerable<TrafficRecord> records, bool isVerbose, DateTimeOffset now, TextWriter output)
+    public static void Write(IEnumerable<TrafficRecord> records, bool isVerbose, DateTimeOffset now, TextOutput output)
     {
         string[] extraColumns = isVerbose ? ["FIRST", "FROM", "TO", OutboundSourceName.Column, "NETWORK", "PACKETS", "NODE", "EVENT"] : [];
         // The reason comes last: a terminal may cut it.
@@ -32,7 +32,7 @@ internal static class TrafficView
         r.Counts.Connections > 0 ? $"{r.Counts.Connections} new" : null, TrafficFormat.Bytes(r.Counts), TrafficFormat.Reason(r),
     }.OfType<string>());
 
-    public static void WriteTop(IEnumerable<TrafficSummary> top, TextWriter output)
+    public static void WriteTop(IEnumerable<TrafficSummary> top, TextOutput output)
     {
         var table = new Table("SOURCE", "TARGET", "SERVICE", "PORTS", "CONNECTIONS", "DENIED", "PACKETS", "BYTES");
         foreach (var s in top)

@@ -82,21 +82,18 @@ internal sealed class PolicyCommand(CommonOptions common)
         // --all-nodes is accepted but changes nothing, because the agent always queries all nodes.
         using var agent = common.Connect(parsed, allowAllNodes: true);
         var (raw, result) = await PolicyTestRequest.SendAsync(agent, files, deleted, ns, cancellationToken, common.Team);
-        if (common.IsJson(parsed))
+        await using (var output = StdoutStream.Buffered())
         {
-            await using var stdout = new StdoutStream();
-            await stdout.WriteAsync(raw, cancellationToken);
-        }
-        else
-        {
-            await using var output = StdoutStream.Buffered();
-            PolicyTestView.Write(result, files.SkippedObjects, output);
+            if (common.IsJson(parsed))
+                output.WriteDocument(raw);
+            else
+                PolicyTestView.Write(result, files.SkippedObjects, output);
         }
         ProgressLine.End();
         foreach (var failed in result.FailedAgents)
-            await Console.Error.WriteLineAsync($"fabric: connections of node {failed.Node} are missing: {failed.Error}");
+            ProgressLine.WriteMessage($"fabric: connections of node {failed.Node} are missing: {failed.Error}");
         if (result.Departed is { } departed)
-            await Console.Error.WriteLineAsync($"fabric: the connections of nodes that left in the last day are missing: {string.Join(", ", departed)}");
+            ProgressLine.WriteMessage($"fabric: the connections of nodes that left in the last day are missing: {string.Join(", ", departed)}");
         return !result.Cut.IsEmpty ? ExitCode.WouldBlock : !result.FailedAgents.IsEmpty || result.Undecided is not null ? ExitCode.Unreachable : ExitCode.Ok;
     }
 }

@@ -31,7 +31,7 @@ internal sealed class PolicyCommands : ICommandSource, IKubectlCommand, ITraceVi
     public async Task<(string[] Arguments, byte[] Input)?> ReadLocalFilesAsync(string[] arguments) =>
         arguments is ["policy", "test", ..] ? await PolicyCommand.TakeFilesAsync(arguments) : null;
 
-    public void WriteDetails(TraceResult trace, TextWriter output)
+    public void WriteDetails(TraceResult trace, TextOutput output)
     {
         if (trace.Policy is not { } policy)
             return;

@@ -107,7 +107,7 @@ internal sealed record PolicyFiles(ImmutableArray<JsonElement> Policies, Immutab
         public PolicyFiles Build(IReadOnlyCollection<string> names)
         {
             if (Errors.Count > 0)
-                throw new CommandException(ExitCode.Usage, string.Join("\n", Errors));
+                throw new CommandException(ExitCode.Usage, [.. Errors]);
             if (names.Count > 0 && _policies.Count == 0)
             {
                 throw new CommandException(ExitCode.Usage, $"there is no policy in {string.Join(", ", names)}"

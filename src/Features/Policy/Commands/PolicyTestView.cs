@@ -13,15 +13,15 @@ internal static class PolicyTestView
     private const int MaxPodsShown = 5;
 
     /// <param name="skipped">Names of objects that are not policies.</param>
-    public static void Write(PolicyTestResult result, ImmutableArray<string> skipped, TextWriter output)
+    public static void Write(PolicyTestResult result, ImmutableArray<string> skipped, TextOutput output)
     {
         if (!skipped.IsEmpty)
             output.Write($"skipped, because they are not policies: {string.Join(", ", skipped)}\n");
         foreach (var p in result.Policies)
         {
-            output.Write(p.Pods == 0
-                ? $"{p.Policy} selects no pod{(p.Deleted ? "" : ": are its labels and its namespace right?")}\n"
-                : $"{p.Policy}{(p.Deleted ? ", deleted," : "")} selects {Count(p.Pods, "pod")}\n");
+            output.WriteLine(p.Pods == 0
+                ? $"{p.Policy} selects no pod{(p.Deleted ? "" : ": are its labels and its namespace right?")}"
+                : $"{p.Policy}{(p.Deleted ? ", deleted," : "")} selects {Count(p.Pods, "pod")}");
         }
         output.Write($"{Count(result.Connections, "connection")} of these pods on {Count(result.Nodes.Length, "node")}"
             + $"{(result.Since is { } since ? $" since {Humanize.Time(since, result.At)}" : "")}"
@@ -29,7 +29,7 @@ internal static class PolicyTestView
         if (!result.Cut.IsEmpty)
             WriteConnections($"✗ {result.Cut.Length} would be cut:", result.Cut, result.At, output);
         else if (result.Undecided is null)
-            output.Write("✓ none would be cut\n");
+            output.WriteLine("✓ none would be cut");
         if (result.Undecided is { } undecided)
             WriteConnections($"? {undecided.Length} can't be evaluated, because the records don't show which domain names were used:",
                 undecided, result.At, output);
@@ -38,14 +38,14 @@ internal static class PolicyTestView
         foreach (var opened in result.Opened.GroupBy(o => o.Direction))
         {
             var pods = opened.Select(o => o.Pod).ToArray();
-            output.Write($"+ no NetworkPolicy would isolate {string.Join(", ", pods.Take(MaxPodsShown))}"
+            output.WriteLine($"+ no NetworkPolicy would isolate {string.Join(", ", pods.Take(MaxPodsShown))}"
                 + (pods.Length > MaxPodsShown ? $" and {pods.Length - MaxPodsShown} more" : "")
                 + $" for {EnumNames.Of(opened.Key)} any more: "
-                + (opened.Key == PolicyDirection.Ingress ? "all sources could reach them\n" : "they could reach all destinations\n"));
+                + (opened.Key == PolicyDirection.Ingress ? "all sources could reach them" : "they could reach all destinations"));
         }
     }
 
-    private static void WriteConnections(string heading, ImmutableArray<TestedConnection> connections, DateTimeOffset now, TextWriter output)
+    private static void WriteConnections(string heading, ImmutableArray<TestedConnection> connections, DateTimeOffset now, TextOutput output)
     {
         output.Write($"{heading}\n");
         var table = new Table("  FROM", "TO", "SERVICE", "LAST SEEN", "BECAUSE");

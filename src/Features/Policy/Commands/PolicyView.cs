@@ -11,7 +11,7 @@ internal static class PolicyView
 
     /// <param name="filter">The pod or policy that the result is about; null: all.</param>
     /// <param name="verbose">Show every pod, and the addresses behind the rules' peers.</param>
-    public static void Write(PoliciesResult result, string? filter, bool verbose, TextWriter output)
+    public static void Write(PoliciesResult result, string? filter, bool verbose, TextOutput output)
     {
         foreach (var pod in result.Pods.Where(p => p.Closed))
             output.Write($"CLOSED: {pod.Key}, because the policies that select it are not known yet; only its own node reaches it\n");
@@ -23,18 +23,18 @@ internal static class PolicyView
             output.Write($"NOT APPLIED: {fault.Policy}, {fault.Field} is '{fault.Value}': {fault.Message}\n");
         if (result.Pods.IsEmpty && result.Rules.IsEmpty)
         {
-            output.Write(filter is null
-                ? $"no policy selects a pod of {result.Node}\n"
+            output.WriteLine(filter is null
+                ? $"no policy selects a pod of {result.Node}"
                 : $"no policy on {result.Node} matches '{filter}': a pod that no policy selects is not isolated, and a policy that selects no pod here "
-                    + "has no rules here\n");
+                    + "has no rules here");
             return;
         }
         WriteRules(result, verbose, output);
-        output.Write("\n");
+        output.WriteLine();
         WritePods(result, output);
         if (!verbose)
             return;
-        output.Write("\n");
+        output.WriteLine();
         foreach (var set in result.Sets)
             output.Write($"{set.Name}: {(set.Members.IsEmpty ? "no match" : string.Join(", ", set.Members))}\n");
     }
@@ -49,7 +49,7 @@ internal static class PolicyView
                 r.Rule.Ports, r.Rule.HasNamedPorts, podsOf[r.Rule.Id].Select(h => h.Port).OfType<PortRange>().Distinct().Order()), r.Pods));
     }
 
-    private static void WriteRules(PoliciesResult result, bool verbose, TextWriter output)
+    private static void WriteRules(PoliciesResult result, bool verbose, TextOutput output)
     {
         // Past states have no counters.
         var hasCounters = result.AsOf is null;
@@ -73,7 +73,7 @@ internal static class PolicyView
             .Select(s => (new PolicyRuleEntry(0, s.Key.Policy, EnumNames.Of(s.Key.Direction), s.Key.Direction, PolicyTier.NetworkPolicy, 0, PolicyAction.Accept,
                 null, [], null, false, null, null), s.AsEnumerable()));
 
-    private static void WritePods(PoliciesResult result, TextWriter output)
+    private static void WritePods(PoliciesResult result, TextOutput output)
     {
         var hasCounters = result.AsOf is null;
         var table = hasCounters ? new Table("POD", "INGRESS", "DROPPED", "EGRESS", "DROPPED") : new Table("POD", "INGRESS", "EGRESS");

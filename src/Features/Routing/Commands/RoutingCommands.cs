@@ -17,7 +17,7 @@ internal sealed class RoutingCommands : IMeshView, IConditionCheck
     public TableColumn<PeerEntry>? ColumnOf(MeshResult mesh) => mesh.Peers.All(peer => peer.Paths is null) ? null
         : new("PATH", peer => peer.Paths is [_, ..] paths ? Humanize.List(paths.Select(path => EnumNames.Of(path.Kind)).Distinct()) : "tunnel");
 
-    public void WriteDetails(MeshResult mesh, TextWriter output)
+    public void WriteDetails(MeshResult mesh, TextOutput output)
     {
         foreach (var path in mesh.Peers.SelectMany(peer => peer.Paths ?? []).Where(path => path.Kind == PathKind.Fallback))
             output.Write($"{path}\n");

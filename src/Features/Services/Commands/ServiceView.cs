@@ -24,7 +24,7 @@ internal static class ServiceView
 
     /// <param name="filter">The Service that the result is about; null: all.</param>
     /// <param name="verbose">Show every endpoint.</param>
-    public static void Write(ServicesResult result, string? filter, bool verbose, TextWriter output)
+    public static void Write(ServicesResult result, string? filter, bool verbose, TextOutput output)
     {
         if (result.Scope == ServiceScope.Off)
         {
@@ -37,8 +37,8 @@ internal static class ServiceView
             output.Write($"NOT SERVED: Service {fault.Service}, {fault.Message}\n");
         if (result.Frontends.IsEmpty)
         {
-            output.Write(filter is null ? $"{result.Node} knows no Service\n"
-                : $"{result.Node} serves no Service '{filter}'; headless and ExternalName Services, and those of other proxies, are ignored\n");
+            output.WriteLine(filter is null ? $"{result.Node} knows no Service"
+                : $"{result.Node} serves no Service '{filter}'; headless and ExternalName Services, and those of other proxies, are ignored");
             return;
         }
         var table = new Table("SERVICE", "PORT", "ADDRESSES", "NODE PORT", "ENDPOINTS");

@@ -8,14 +8,14 @@ internal static class AddressesView
 {
     private const int MaxNodesNamed = 5;
 
-    public static void Write(AddressesResult result, bool verbose, TextWriter output)
+    public static void Write(AddressesResult result, bool verbose, TextOutput output)
     {
         var pools = new Table("POOL", "ADDRESSES", "USED", "FREE", "QUARANTINED");
         foreach (var p in result.Pools)
             pools.Add(p.Pool, Humanize.List(p.Ranges), $"{p.Used}",
                 p.Free == long.MaxValue ? "2^63 or more" : p.Free.ToString(CultureInfo.InvariantCulture), $"{p.Quarantined}");
         pools.Write(output);
-        output.Write("\n");
+        output.WriteLine();
         // The reason comes last: a terminal may cut it.
         var addresses = new Table(["ADDRESS", "OWNER", .. verbose ? (string[])["POOL", "ASSIGNED", "CANDIDATES"] : [], "NODE", "SINCE", "BECAUSE"]);
         foreach (var e in result.Addresses)
@@ -34,14 +34,14 @@ internal static class AddressesView
             WriteNodes(result, output);
         else
             WriteUnavailableNodes(result, output);
-        output.Write(result.AsOf is null
-            ? $"as seen by {result.Node}; store: {Humanize.StoreStatus(result.Cluster, result.At)}\n"
-            : $"as seen by {result.Node}\n");
+        output.WriteLine(result.AsOf is null
+            ? $"as seen by {result.Node}; store: {Humanize.StoreStatus(result.Cluster, result.At)}"
+            : $"as seen by {result.Node}");
     }
 
-    private static void WriteNodes(AddressesResult result, TextWriter output)
+    private static void WriteNodes(AddressesResult result, TextOutput output)
     {
-        output.Write("\n");
+        output.WriteLine();
         var nodes = new Table("NODE", "STATE", "ADDRESSES", "SINCE", "BECAUSE");
         foreach (var n in result.Nodes ?? [])
             nodes.Add(n.Node.Value, n.State, $"{n.Addresses}", Humanize.Time(n.Since, result.At), n.Reason);
@@ -49,7 +49,7 @@ internal static class AddressesView
     }
 
     /// <summary>Prints the members that can't or may not announce addresses.</summary>
-    private static void WriteUnavailableNodes(AddressesResult result, TextWriter output)
+    private static void WriteUnavailableNodes(AddressesResult result, TextOutput output)
     {
         foreach (var group in (result.Nodes ?? []).Where(n => n.Reason is not null).GroupBy(n => (n.State, n.Reason)))
         {

@@ -11,9 +11,6 @@ public sealed class Ovn4nfvWarnings(IKubernetesApi api, Ovn4nfvKind kind, NodeNa
 {
     private const string Component = "fabric-node";
 
-    /// <summary>The API's limit for an Event's note.</summary>
-    private const int MaxCharacters = 1024;
-
     // The last reason and message by uid.
     private readonly Dictionary<string, string> _reported = new(StringComparer.Ordinal);
 
@@ -33,7 +30,7 @@ public sealed class Ovn4nfvWarnings(IKubernetesApi api, Ovn4nfvKind kind, NodeNa
         var warning = new EventObject(
             new ObjectMeta($"{(name.Length <= 200 ? name : name[..200].TrimEnd('.', '-'))}.{hash}", stored.Metadata.Namespace),
             new InvolvedObject(kind.Resource.ApiVersion, kind.Resource.Kind, name, stored.Metadata.Namespace, uid),
-            reason, message.Length <= MaxCharacters ? message : message[..(MaxCharacters - 1)] + "…", "Warning",
+            reason, message, "Warning",
             new EventSource(Component, node.Value), now, now, 1, $"fabric.cni.dev/{Component}", node.Value);
         try
         {

@@ -85,7 +85,7 @@ internal sealed class OtlpResponseHandler(TimeProvider time) : DelegatingHandler
 
     /// <summary>Reads the collector's error message. The text is the second field both of a Status and of an ExportLogsPartialSuccess.</summary>
     private static string ReadReason(ByteString message) => Field(message, 2).Bytes.ToStringUtf8() is { Length: > 0 } text
-        ? $": {string.Concat(text.Take(MaxMessageLength).Select(letter => char.IsControl(letter) ? ' ' : letter))}" : "";
+        ? $": {text[..Math.Min(text.Length, MaxMessageLength)]}" : "";
 
     private static Exception? FailureOf(HttpResponseMessage response, ByteString body, int records)
     {

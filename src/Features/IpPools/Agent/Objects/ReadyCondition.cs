@@ -10,6 +10,9 @@ internal sealed record ReadyCondition(bool IsTrue, string Reason, string Message
     public const string Invalid = "Invalid", Overlaps = "Overlaps", Immutable = "Immutable", InUse = "InUse", Pending = "Pending";
     public const string UpgradePending = "UpgradePending", Conflict = "Conflict";
 
+    /// <summary>Escaped as in <see cref="ObjectCondition"/>, so that it equals the stored message.</summary>
+    public string Message { get; init => field = Printable.Escape(value); } = Printable.Escape(Message);
+
     /// <summary>Whether the spec does not take effect until it is corrected.</summary>
     public bool IsRejection => Reason is Invalid or Overlaps or Immutable;
 

@@ -47,9 +47,9 @@ internal sealed class ConvertCommand(CommonOptions common, Kubectl kubectl)
         var pools = conversion.Run();
         ProgressLine.End();
         await using (var output = StdoutStream.Buffered())
-            output.Write(ManifestText.Format(pools, common.IsJson(parsed)));
+            output.WriteDocument(ManifestText.Format(pools, common.IsJson(parsed)));
         foreach (var note in conversion.Warnings.Concat(conversion.Errors))
-            await Console.Error.WriteLineAsync($"fabric: {note}");
+            ProgressLine.WriteMessage($"fabric: {note}");
         return conversion.Errors.Count == 0 ? ExitCode.Ok : ExitCode.Failure;
     }
 
