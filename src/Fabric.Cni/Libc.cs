@@ -17,7 +17,9 @@ internal static unsafe partial class Libc
     public const int CloseOnExec = 0x80000;
     public const int NonBlocking = 0x800;
     public const int Unix = 1;
+    public const int Netlink = 16;
     public const int Stream = 1;
+    public const int Raw = 3;
     public const int SolSocket = 1;
     public const int ScmRights = 1;
     public const int NoSignal = 0x4000;
@@ -39,6 +41,9 @@ internal static unsafe partial class Libc
     public const int EAGAIN = 11;
     public const int ENOMEM = 12;
     public const int EACCES = 13;
+    public const int EEXIST = 17;
+    public const int ENODEV = 19;
+    public const int EINVAL = 22;
 
     [StructLayout(LayoutKind.Sequential)]
     public struct PollDescriptor
@@ -146,6 +151,31 @@ internal static unsafe partial class Libc
     [LibraryImport("libc", EntryPoint = "access", SetLastError = true)]
     public static partial int Access(byte* path, int mode);
 
+    /// <summary>Creates a file with the mode 0600, and replaces the XXXXXX at the end of <paramref name="template"/>.</summary>
+    [LibraryImport("libc", EntryPoint = "mkstemp", SetLastError = true)]
+    public static partial int CreateTemporaryFile(byte* template);
+
+    [LibraryImport("libc", EntryPoint = "fsync", SetLastError = true)]
+    public static partial int Sync(int descriptor);
+
+    [LibraryImport("libc", EntryPoint = "rename", SetLastError = true)]
+    public static partial int Rename(byte* from, byte* to);
+
+    [LibraryImport("libc", EntryPoint = "unlink")]
+    public static partial int Unlink(byte* path);
+
+    [LibraryImport("libc", EntryPoint = "mkdir", SetLastError = true)]
+    public static partial int MakeDirectory(byte* path, uint mode);
+
+    [LibraryImport("libc", EntryPoint = "opendir")]
+    public static partial nint OpenDirectory(byte* path);
+
+    [LibraryImport("libc", EntryPoint = "readdir")]
+    public static partial nint ReadDirectory(nint directory);
+
+    [LibraryImport("libc", EntryPoint = "closedir")]
+    public static partial int CloseDirectory(nint directory);
+
     [LibraryImport("libc", EntryPoint = "poll", SetLastError = true)]
     public static partial int Poll(PollDescriptor* descriptors, nuint count, int milliseconds);
 
@@ -206,14 +236,17 @@ internal static unsafe partial class Libc
     {
         1 => "Operation not permitted",
         ENOENT => "No such file or directory",
+        5 => "Input/output error",
         9 => "Bad file descriptor",
         EAGAIN => "Resource temporarily unavailable",
         ENOMEM => "Out of memory",
         EACCES => "Permission denied",
         20 => "Not a directory",
         21 => "Is a directory",
-        22 => "Invalid argument",
+        EINVAL => "Invalid argument",
         24 => "Too many open files",
+        28 => "No space left on device",
+        30 => "Read-only file system",
         8 => "Exec format error",
         32 => "Broken pipe",
         40 => "Too many levels of symbolic links",

@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using Fabric.Messages;
+using Fabric.Messages.Cni;
 
 namespace Fabric.Entities;
 
@@ -10,7 +11,7 @@ namespace Fabric.Entities;
 /// </remarks>
 public static class LinkAlias
 {
-    private const string Prefix = "fabric/", FunctionPrefix = "fabric-vf/", RepresentorPrefix = "fabric-rep/";
+    private const string Prefix = CniProtocol.VethAliasPrefix, FunctionPrefix = "fabric-vf/", RepresentorPrefix = "fabric-rep/";
 
     public static string Of(AttachmentId attachment) => Prefix + attachment;
 

@@ -26,6 +26,9 @@ internal static class CniBinary
     public static IReadOnlyDictionary<string, string> Command(string command, string socket = "/nonexistent/cni.sock") =>
         With(Add(socket), ("CNI_COMMAND", command));
 
+    /// <summary>A DEL without a network namespace, which needs no privileges even if no agent answers.</summary>
+    public static IReadOnlyDictionary<string, string> Del(string socket) => With(Command("DEL", socket), ("CNI_NETNS", ""));
+
     public static IReadOnlyDictionary<string, string> With(
         IReadOnlyDictionary<string, string> environment, params (string Name, string Value)[] changes)
     {

@@ -26,6 +26,13 @@ public sealed class DelegationTests : IDisposable
         File.SetUnixFileMode(path, mode);
     }
 
+    private IReadOnlyDictionary<string, string> WithoutAgent(string command)
+    {
+        var socket = Path.Combine(_agent.Directory, "absent.sock");
+        return CniBinary.With(
+            command == "DEL" ? CniBinary.Del(socket) : CniBinary.Command(command, socket), ("CNI_PATH", _plugins), ("FABRIC_CNI_WAIT_MS", "0"));
+    }
+
     private Task<IReadOnlyList<CniExecResultFrame>> Exec(params CniExecFrame[] execs) => Exec(CniBinary.RunAsync, execs);
 
     private async Task<IReadOnlyList<CniExecResultFrame>> Exec(
@@ -67,17 +74,15 @@ public sealed class DelegationTests : IDisposable
     }
 
     [Theory]
-    [InlineData("DEL", "#!/bin/sh\necho \"$CNI_COMMAND $CNI_CONTAINERID $(cat)\" >&2\n", "IPAM plugin ipam has released the pod's address",
-        "DEL c0ffee {\"ipam\":{\"type\":\"ipam\"}}\n")]
     [InlineData("DEL", "#!/bin/sh\necho no; exit 3\n", "the pod's address was not released: IPAM plugin ipam failed (Exited 3) and said: no\\n", "")]
     [InlineData("DEL", null, "the pod's address was not released: plugin 'ipam' not found in CNI_PATH", "")]
     [InlineData("ADD", "#!/bin/sh\necho ran >&2\n", "", "")]
     [InlineData("CHECK", "#!/bin/sh\necho ran >&2\n", "", "")]
-    public async Task A_del_without_an_agent_gives_the_lease_back_and_still_fails(string command, string? script, string details, string log)
+    public async Task Without_an_agent_only_a_del_runs_the_plugin_and_fails_if_the_lease_stays(string command, string? script, string details, string log)
     {
         if (script is not null)
             Plugin("ipam", script);
-        var environment = CniBinary.With(CniBinary.Command(command), ("CNI_PATH", _plugins), ("FABRIC_CNI_WAIT_MS", "0"));
+        var environment = WithoutAgent(command);
         var run = await CniBinary.RunAsync(environment, """{"ipam":{"type":"ipam"}}""");
 
         using var answer = JsonDocument.Parse(run.Stdout);
@@ -88,15 +93,33 @@ public sealed class DelegationTests : IDisposable
     }
 
     [Fact]
+    public async Task A_del_without_an_agent_gives_the_lease_back()
+    {
+        Plugin("ipam", "#!/bin/sh\necho \"$CNI_COMMAND $CNI_CONTAINERID $(cat)\" >&2\n");
+        var run = await CniBinary.RunAsync(WithoutAgent("DEL"), """{"ipam":{"type":"ipam"}}""");
+        Assert.Equal(new CniRun(0, "", "DEL c0ffee {\"ipam\":{\"type\":\"ipam\"}}\n"), run);
+    }
+
+    [Fact]
+    public async Task A_del_that_can_not_be_stored_still_gives_the_lease_back()
+    {
+        Plugin("ipam", "#!/bin/sh\n");
+        var environment = WithoutAgent("DEL");
+        await File.WriteAllTextAsync(DeferredDel.DirectoryOf(environment["FABRIC_CNI_SOCKET"]), "");
+        var run = await CniBinary.RunAsync(environment, """{"ipam":{"type":"ipam"}}""");
+        Assert.Equal(1, run.ExitCode);
+        Assert.Contains("Not a directory; IPAM plugin ipam has released the pod's address", run.Stdout, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task An_agent_that_goes_away_during_a_del_leaves_the_lease_to_the_binary()
     {
         Plugin("ipam", "#!/bin/sh\necho \"$CNI_COMMAND\" >&2\n");
         var served = _agent.ServeAsync(peer => peer.Request());
         var run = await CniBinary.RunAsync(
-            CniBinary.With(CniBinary.Command("DEL", _agent.SocketPath), ("CNI_PATH", _plugins)), """{"ipam":{"type":"ipam"}}""");
+            CniBinary.With(CniBinary.Del(_agent.SocketPath), ("CNI_PATH", _plugins)), """{"ipam":{"type":"ipam"}}""");
         await served;
-        Assert.Equal((1, "DEL\n"), (run.ExitCode, run.Stderr));
-        Assert.Contains("it may be restarting; IPAM plugin ipam has released the pod's address", run.Stdout, StringComparison.Ordinal);
+        Assert.Equal(new CniRun(0, "", "DEL\n"), run);
     }
 
     [Fact]

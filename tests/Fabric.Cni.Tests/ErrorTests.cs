@@ -61,7 +61,6 @@ public sealed class ErrorTests
 
     [Theory]
     [InlineData("ADD", 11)]
-    [InlineData("DEL", 11)]
     [InlineData("CHECK", 11)]
     [InlineData("GC", 11)]
     [InlineData("STATUS", 50)]

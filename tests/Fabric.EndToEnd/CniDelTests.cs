@@ -1,4 +1,6 @@
 using System.Text.Json.Nodes;
+using Fabric.Messages;
+using Fabric.Messages.Cni;
 
 namespace Fabric.EndToEnd;
 
@@ -64,6 +66,55 @@ public sealed class CniDelTests(CniLab lab)
         await Leaks.MustBeExactlyAsync(lab.First, pod);
         (await pod.DelAsync()).MustSucceed();
         await Leaks.MustBeExactlyAsync(lab.First);
+    });
+
+    [SkippableFact]
+    public Task Del_succeeds_without_an_agent_and_the_next_agent_releases_everything() => lab.TestAsync(async () =>
+    {
+        const string HostPort = """{"runtimeConfig":{"portMappings":[{"hostPort":7080,"containerPort":80}]}}""";
+        // A dual-stack cluster of its own.
+        using var node = lab.NewNode();
+        node.Options["cluster-store"] = $"sqlite:{Path.Combine(node.Ovs.Folder, "cluster.db")}";
+        node.Options["cluster-cidr"] = "10.244.0.0/16,fd00:10:244::/48";
+        await node.StartAsync();
+        using var bystander = await node.AddPodAsync(ipv6: true);
+        using var deleted = await node.NewPod(ipv6: true, HostPort).AddAsync();
+        using var reused = await node.AddPodAsync(ipv6: true);
+        using var lingering = await node.AddPodAsync(ipv6: true);
+        node.Agent!.Kill();
+
+        // The last DEL is for an interface that belongs to another container.
+        CniCall[] calls =
+        [
+            deleted.Call("DEL"), deleted.Call("DEL") with { Netns = "" }, reused.Call("DEL"), lingering.Call("DEL") with { Netns = "" },
+            bystander.Call("DEL") with { ContainerId = "other" },
+        ];
+        foreach (var call in calls)
+            (await call.RunWithoutAgentAsync()).MustSucceed();
+        Assert.Equal([bystander.HostInterface, lingering.HostInterface], Leaks.HostLinks(node).ToHashSet());
+        Assert.DoesNotContain("eth0", reused.Namespace.Ip("-br", "link", "show"), StringComparison.Ordinal);
+        deleted.Namespace.Dispose();
+
+        await node.StartAsync();
+        await reused.AddAsync();
+        using var successor = await node.NewPod(ipv6: true, HostPort).AddAsync();
+        await Leaks.MustBeExactlyAsync(node, bystander, reused, successor);
+        Assert.All((await node.StateAsync()).Pools.Values, pool => Assert.Equal(3, pool.Allocator.Allocations.Count));
+        bystander.MustPing(reused.Address);
+        bystander.MustPing(reused.AddressV6);
+        Assert.Empty(Directory.GetFiles(DeferredDel.DirectoryOf(node.CniSocket)));
+        Assert.DoesNotContain(await node.EventsAsync(), e => e.Event is PortEvent.AttachmentOrphaned);
+
+        // A reboot does not hide the runtime's request.
+        node.Agent.Kill();
+        (await successor.Call("DEL").RunWithoutAgentAsync()).MustSucceed();
+        node.ChangeBootId();
+        await node.StartAsync();
+        await Leaks.MustBeExactlyAsync(node);
+        var events = (await node.EventsAsync()).Select(e => e.Event).ToArray();
+        var causes = events.OfType<PortEvent.DetachRequested>().Select(e => e.Reason).Where(cause => cause != "the machine was rebooted").ToArray();
+        Assert.Equal(4, causes.Length);
+        Assert.All(causes, cause => Assert.Matches(@"^CNI DEL at \S+Z, deferred because no agent answered$", cause));
     });
 
     /// <summary>The DEL starts at a moment of its own in each round, from before the ADD is heard of to after its end.</summary>

@@ -1,5 +1,7 @@
 using System.Text.Json.Nodes;
+using Fabric.Agent.CniServer;
 using Fabric.Lab;
+using Fabric.Messages.Cni;
 
 namespace Fabric.EndToEnd;
 
@@ -74,14 +76,16 @@ public sealed class CniGcStatusTests(CniLab lab)
     });
 
     [SkippableFact]
-    public Task Without_an_agent_calls_say_try_again_later_and_status_says_50() => lab.TestAsync(async () =>
+    public Task Without_an_agent_add_says_try_again_later_its_del_succeeds_and_status_says_50() => lab.TestAsync(async () =>
     {
         using var pod = lab.First.NewPod();
         lab.First.Agent!.Kill();
         try
         {
             var answers = await Task.WhenAll(pod.Call("ADD").RunAsync(), pod.DelAsync(), lab.First.Call("STATUS").RunAsync());
-            Assert.Equal([11, 11, 50], answers.Select(a => a.Code));
+            Assert.Equal([11, 0, 50], answers.Select(a => a.Code));
+            // The DEL of a failed ADD is not stored.
+            Assert.Empty(DeferredDelFiles.List(DeferredDel.DirectoryOf(lab.First.CniSocket)));
         }
         finally
         {

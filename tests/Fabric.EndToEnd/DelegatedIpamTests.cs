@@ -157,8 +157,7 @@ public sealed class DelegatedIpamTests(CniLab lab)
         var add = pod.Call("ADD") with { CniVersion = Version, Extra = extra };
         var address = (await add.RunAsync()).MustSucceed().Address;
         lab.First.Agent!.Kill();
-        using var del = (add with { Command = "DEL" }).Start(("FABRIC_CNI_WAIT_MS", "0"));
-        Assert.Contains("has released the pod's address", (await CniCall.ReadAsync(del)).MustFail(11).Details, StringComparison.Ordinal);
+        (await (add with { Command = "DEL" }).RunWithoutAgentAsync()).MustSucceed();
         Assert.Empty(leases());
         pod.Dispose();
 

@@ -1,7 +1,11 @@
+using Fabric.Agent.Base;
+using Fabric.Agent.CniSpec;
 using Fabric.Agent.Options;
+using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
+using Fabric.Messages.Cni;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Fabric.Agent.CniServer;
@@ -15,6 +19,13 @@ internal static class CniFeature
         .AddSingleton<IInterfacePlugin, FabricPlugin>()
         .AddSingleton<Attacher>().AddSingleton<AttachmentCheck>().AddSingleton<DelegatedAddresses>().AddSingleton<HostPortClaims>()
         .AddSingleton<Func<CniSettings>>(s => () => SettingsOf(s.GetRequiredService<NodeParameters>(), s.GetRequiredService<NodeProjection>().State));
+
+    /// <summary>Registers the handling of the DELs that the CNI binary has stored for this socket.</summary>
+    public static IServiceCollection AddDeferredDels(this IServiceCollection services, string socket, Func<CorrelationId> newCorrelation) => services
+        .AddPart(s => new DeferredDels(DeferredDel.DirectoryOf(socket), s.GetRequiredService<CniService>().HandleAsync,
+            s.GetRequiredService<IKernel>().ListHostLinksAsync, newCorrelation, s.GetServices<ConfigurationReader>(), s.GetRequiredService<Func<NodeState>>(),
+            s.GetRequiredService<TimeProvider>(), s.GetLogger<DeferredDels>()))
+        .AddSingleton<HasDeferredDel>(s => s.GetRequiredService<DeferredDels>().IsPending);
 
     private static CniSettings SettingsOf(NodeParameters node, NodeState state)
     {

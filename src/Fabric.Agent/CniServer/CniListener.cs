@@ -154,7 +154,7 @@ public sealed class CniListener(
 
 /// <summary>Answers one call on the event loop.</summary>
 public delegate Task<CniResultFrame> CniHandler(
-    CniRequest request, Sandbox? sandbox, ICniExecutor executor, CancellationToken cancellationToken);
+    CniRequest request, Sandbox? sandbox, ICniExecutor? executor, CancellationToken cancellationToken);
 
 /// <summary>Runs a call on the event loop and completes off it.</summary>
 public delegate Task<CniResultFrame> EventLoopInvoker(Func<Task<CniResultFrame>> call);

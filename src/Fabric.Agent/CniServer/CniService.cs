@@ -12,14 +12,15 @@ internal sealed class CniService(
     IEnumerable<IChainedPlugin> chained, IEnumerable<IAddStep> steps, PodInterfaces interfaces, GarbageCollector garbage, Sandboxes sandboxes)
 {
     /// <param name="sandbox">The pod's network namespace that came with the request, or null; the caller disposes it.</param>
+    /// <param name="executor">Null for a deferred DEL, whose IPAM plugin the CNI binary has run already.</param>
     /// <exception cref="CniPeerException">The CNI binary disconnected when it had to run a delegated plugin.</exception>
     public async Task<CniResultFrame> HandleAsync(
-        CniRequest request, Sandbox? sandbox, ICniExecutor executor, CancellationToken cancellationToken)
+        CniRequest request, Sandbox? sandbox, ICniExecutor? executor, CancellationToken cancellationToken)
     {
         if (chained.FirstOrDefault(plugin => plugin.Serves(request.Configuration)) is { } other)
             return await other.HandleAsync(request, cancellationToken);
         using var registration = sandbox is not null && request.Attachment is { } attachment ? sandboxes.Register(attachment, sandbox) : null;
-        var ipam = request.Configuration.Ipam is not null ? new IpamInvoker(executor, request) : null;
+        var ipam = executor is not null && request.Configuration.Ipam is not null ? new IpamInvoker(executor, request) : null;
         if (request.Command == CniCommand.Add)
             return await AddAsync(request, sandbox!, ipam, cancellationToken);
         var error = await (request.Command switch

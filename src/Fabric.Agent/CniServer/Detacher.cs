@@ -1,3 +1,4 @@
+using System.Globalization;
 using Fabric.Actors;
 using Fabric.Agent.CniSpec;
 using Fabric.Datapath.Drivers;
@@ -17,12 +18,15 @@ public sealed class Detacher(IEntityHost host, Reconciler reconciler, Unjournall
     {
         var attachment = request.Attachment!.Value;
         pending.MarkDetached(attachment);
-        var result = await DetachAsync(request, "CNI DEL");
+        var reason = request.DeferredAt is { } at
+            ? string.Create(CultureInfo.InvariantCulture, $"CNI DEL at {at.UtcDateTime:yyyy-MM-dd'T'HH:mm:ss'Z'}, deferred because no agent answered")
+            : "CNI DEL";
+        var result = await DetachAsync(request, reason);
         var isRemoved = result is AskResult.Unavailable && await TryWithoutJournalAsync(request, attachment, cancellationToken);
         if (isRemoved && !unjournalled.IsJournalUnwritable)
         {
             // The journal can be written again, so answer only once this detachment is journalled.
-            result = await DetachAsync(request, "CNI DEL");
+            result = await DetachAsync(request, reason);
             isRemoved = false;
         }
         if (result is AskResult.Unavailable unavailable && !isRemoved)

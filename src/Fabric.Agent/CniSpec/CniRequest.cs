@@ -30,6 +30,9 @@ public sealed record CniRequest(
     /// <summary>Routes that the pod's annotations ask for.</summary>
     public ImmutableArray<RequestedRoute> Routes { get; init; } = [];
 
+    /// <summary>When the runtime sent this DEL, if no agent answered and the CNI binary stored it.</summary>
+    public DateTimeOffset? DeferredAt { get; init; }
+
     /// <summary>Validates a call: environment (CNI error code 4), decoding (6), version (1), configuration (7), in this order.</summary>
     /// <param name="readers">For other plugins' configurations; a type that none of them serves is read as Fabric's own.</param>
     public static CniParseResult Parse(CniRequestFrame frame, CorrelationId correlation, params IEnumerable<ConfigurationReader> readers)

@@ -9,7 +9,9 @@ namespace Fabric.Datapath.Reconcile;
 
 /// <summary>Cleans up after a restart or reboot: unfinished attachments, and leaked links, addresses and port numbers.</summary>
 /// <remarks>Lives on the event loop. Each finding becomes an event of the entity that it concerns.</remarks>
-public sealed class Recovery(NodeProjection projection, IEntityHost host, IKernel kernel, Reconciler reconciler, ILogger<Recovery> log)
+/// <param name="hasDeferredDel">Such an attachment is left to its DEL, so that the journal names the runtime's request as the cause.</param>
+public sealed class Recovery(
+    NodeProjection projection, IEntityHost host, IKernel kernel, Reconciler reconciler, ILogger<Recovery> log, HasDeferredDel? hasDeferredDel = null)
 {
     /// <summary>Runs once, before the first ADD is served.</summary>
     /// <param name="started">The agent's start event, which is recorded as the cause of each repair.</param>
@@ -26,6 +28,8 @@ public sealed class Recovery(NodeProjection projection, IEntityHost host, IKerne
         {
             // Recovering the entity resumes what it had left unfinished.
             host.Activate(Port.Id(attachment));
+            if (hasDeferredDel?.Invoke(port.Request!) == true)
+                continue;
             if (port.Request!.BootId != bootId)
                 Tell(attachment, new Port.Command.Detach(attachment, "the machine was rebooted"), started);
             else if (port.Request.OwnerInterface is { } primary && !state.Ports.ContainsKey(attachment with { IfName = primary }))
@@ -44,7 +48,8 @@ public sealed class Recovery(NodeProjection projection, IEntityHost host, IKerne
         var existing = links.Select(l => l.Attachment).ToHashSet();
         foreach (var (attachment, port) in projection.State.Ports)
         {
-            if (port.Stage == PortStage.Ready && !port.IsOrphaned && !existing.Contains(attachment) && !reconciler.IsDetachedEarly(attachment))
+            if (port.Stage == PortStage.Ready && !port.IsOrphaned && !existing.Contains(attachment) && !reconciler.IsDetachedEarly(attachment)
+                && hasDeferredDel?.Invoke(port.Request!) != true)
                 Tell(attachment, new Port.Command.Orphan($"{port.Request!.HostInterface} and the pod's interface are gone"), cause);
         }
     }
@@ -92,3 +97,6 @@ public sealed class Recovery(NodeProjection projection, IEntityHost host, IKerne
     private void Tell(AttachmentId attachment, ICommand command, Causation? cause) =>
         host.Tell(Port.Id(attachment), command, CorrelationId.None, cause);
 }
+
+/// <summary>Whether the runtime has deleted the attachment while no agent answered, and that DEL has yet to be carried out.</summary>
+public delegate bool HasDeferredDel(PortEvent.AttachmentRequested attached);

@@ -33,6 +33,9 @@ public static class CniProtocol
     /// <summary>The environment variable that names the agent's socket where the configuration doesn't.</summary>
     public const string SocketVariable = "FABRIC_CNI_SOCKET";
 
+    /// <summary>Followed by <c>CONTAINER/IFNAME</c>, the alias of both ends of a veth pair that Fabric has made.</summary>
+    public const string VethAliasPrefix = "fabric/";
+
     /// <summary>The configuration key in which the binary passes the contents of ovs-cni's defaults file. The agent can't read the host's files.</summary>
     public const string OvsCniDefaultsKey = "fabric.cni.dev/ovs.conf";
 

@@ -97,7 +97,7 @@ public sealed partial class Agent(NodeOptions options, string version, ILoggerFa
         using var leaveSource = CancellationTokenSource.CreateLinkedTokenSource(stopSource.Token);
         await using var endpoints = await AgentEndpoints.OpenAsync(services, stopSource.Token);
         using var socket = ListenForCni();
-        var (cni, telemetry) = (services.GetRequiredService<CniService>(), services.GetRequiredService<AgentTelemetry>());
+        var (cni, telemetry) = (services.GetRequiredService<DeferredDels>(), services.GetRequiredService<AgentTelemetry>());
         var listener = new CniListener(socket, call => loop.RunAsync(call), cni.HandleAsync, NewCorrelation, time, telemetry)
         {
             Readers = services.GetServices<ConfigurationReader>(),
@@ -196,7 +196,7 @@ public sealed partial class Agent(NodeOptions options, string version, ILoggerFa
             .AddSingleton(new AgentIdentity(options.NodeName, directory.Uid, directory.Incarnation, version, time.GetUtcNow()));
         if (api is not null)
             services.AddSingleton(api);
-        return services.AddFeatures(effective).AddHostFeatures(effective);
+        return services.AddFeatures(effective).AddHostFeatures(effective).AddDeferredDels(options.CniSocket, NewCorrelation);
     }
 
     private StateDirectory OpenStateDirectory()

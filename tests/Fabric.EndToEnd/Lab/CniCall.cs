@@ -56,6 +56,13 @@ public sealed record CniCall(string Command, string Socket)
         return await ReadAsync(process);
     }
 
+    /// <summary>Runs a call that finds no agent, without the binary's wait for one.</summary>
+    public async Task<CniRun> RunWithoutAgentAsync()
+    {
+        using var process = Start(("FABRIC_CNI_WAIT_MS", "0"));
+        return await ReadAsync(process);
+    }
+
     /// <summary>Starts the binary and gives it its input, without waiting for the answer.</summary>
     public Process Start(params (string Name, string Value)[] further)
     {

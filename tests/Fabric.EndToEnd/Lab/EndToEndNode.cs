@@ -112,6 +112,20 @@ public sealed class EndToEndNode : IDisposable
         return StartAsync();
     }
 
+    /// <summary>From its next start on, the agent sees another boot id, as after a reboot.</summary>
+    public void ChangeBootId()
+    {
+        var (id, program) = (Path.Combine(Ovs.Folder, "boot_id"), Path.Combine(Ovs.Folder, "booted-agent"));
+        File.WriteAllText(id, $"{Guid.NewGuid()}\n");
+        File.WriteAllText(program, $"""
+            #!/bin/sh
+            exec unshare --mount --propagation slave sh -ec 'mount --bind {id} /proc/sys/kernel/random/boot_id; exec {Shipped.Agent} "$@"' sh "$@"
+
+            """);
+        File.SetUnixFileMode(program, UnixFileMode.UserRead | UnixFileMode.UserExecute);
+        Program = program;
+    }
+
     public CniCall Call(string command) => new(command, CniSocket);
 
     /// <summary>A namespace for a pod, not attached yet.</summary>

@@ -73,15 +73,7 @@ internal static class EncryptedNodes
             nft flush ruleset
             for family in -4 -6; do ip $family rule delete priority 6413 || true; ip $family route flush table 4205838340 || true; done
             """);
-        var (id, program) = (Path.Combine(node.Ovs.Folder, "boot_id"), Path.Combine(node.Ovs.Folder, "booted-agent"));
-        File.WriteAllText(id, $"{Guid.NewGuid()}\n");
-        File.WriteAllText(program, $"""
-            #!/bin/sh
-            exec unshare --mount --propagation slave sh -ec 'mount --bind {id} /proc/sys/kernel/random/boot_id; exec {Shipped.Agent} "$@"' sh "$@"
-
-            """);
-        File.SetUnixFileMode(program, UnixFileMode.UserRead | UnixFileMode.UserExecute);
-        node.Program = program;
+        node.ChangeBootId();
         node.Ovs.StartVswitchd();
     }
 }

@@ -135,6 +135,26 @@ public sealed class HardwareOffloadTests(HardwareLab lab) : IClassFixture<Hardwa
         Assert.Equal("", lab.OnHost("net1"));
     });
 
+    [SkippableTheory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public Task The_next_agent_returns_the_function_of_a_pod_that_was_deleted_without_one(bool isAlive) => lab.TestAsync(async () =>
+    {
+        var function = lab.NewFunction();
+        using var pod = await lab.AddPodAsync($"\"bridge\": \"br1\", \"deviceID\": \"{SwitchdevCard.FunctionAddress(function)}\"");
+        lab.First.Agent!.Kill();
+        (await pod.Call("DEL").RunWithoutAgentAsync()).MustSucceed();
+        if (!isAlive)
+            pod.Namespace.Ip("link", "set", "net1", "netns", lab.First.Namespace.Name);
+
+        await lab.First.StartAsync();
+        var attachment = AttachmentId.Parse($"{pod.Pod.ContainerId}/net1");
+        await LabWait.UntilAsync(async () => !(await lab.First.StateAsync()).Ports.ContainsKey(attachment), "the pod is detached");
+
+        AssertBack(function);
+        Assert.Equal("", lab.BridgeOf(SwitchdevCard.Representor(function)));
+    });
+
     [SkippableFact]
     public Task An_add_that_fails_gives_the_function_back() => lab.TestAsync(async () =>
     {

@@ -58,6 +58,23 @@ public sealed class OvsMirrorTests(UserBridgeLab lab)
     });
 
     [SkippableFact]
+    public Task The_next_agent_removes_the_port_and_mirrors_of_a_pod_that_was_deleted_without_one() => lab.TestAsync(async () =>
+    {
+        using var producer = await lab.AddPodAsync(Access);
+        (await Call(producer, "ADD", Both).RunAsync()).MustSucceed();
+        lab.First.Agent!.Kill();
+
+        (await Call(producer, "DEL", Both).RunWithoutAgentAsync()).MustSucceed();
+        Assert.Contains("net1", producer.Namespace.Ip("-br", "link", "show"), StringComparison.Ordinal);
+        (await producer.Call("DEL").RunWithoutAgentAsync()).MustSucceed();
+        Assert.DoesNotContain("net1", producer.Namespace.Ip("-br", "link", "show"), StringComparison.Ordinal);
+
+        await lab.First.StartAsync();
+        LabWait.Until(() => lab.BridgeOf(producer.HostInterface) == "", "the port is removed");
+        Assert.Equal("", Mirrors("name"));
+    });
+
+    [SkippableFact]
     public Task What_others_do_to_mirrors_stays_as_it_is() => lab.TestAsync(async () =>
     {
         using var producer = await lab.AddPodAsync(Access);
