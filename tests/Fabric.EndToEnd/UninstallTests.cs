@@ -1,4 +1,5 @@
 using Fabric.Lab;
+using Fabric.Messages.Cni;
 
 namespace Fabric.EndToEnd;
 
@@ -56,6 +57,23 @@ public sealed class UninstallTests(UninstallLab lab) : IClassFixture<UninstallLa
         Assert.Contains($"--force disconnects these pods: default/{pod.ContainerId}", Uninstall(node, "--force"), StringComparison.Ordinal);
         Assert.DoesNotContain("eth0", pod.Namespace.Ip("link"), StringComparison.Ordinal);
         Assert.DoesNotContain("br-fabric", Machine(node), StringComparison.Ordinal);
+    });
+
+    [SkippableFact]
+    public Task A_pod_that_was_deleted_without_an_agent_counts_as_gone() => lab.TestAsync(async () =>
+    {
+        using var node = NewNode();
+        await node.StartAsync();
+        using var pod = await node.AddPodAsync();
+        node.Agent!.Terminate();
+        // Without the namespace, the binary leaves the interface.
+        (await (pod.Call("DEL") with { Netns = "" }).RunWithoutAgentAsync()).MustSucceed();
+        var directory = DeferredDel.DirectoryOf(node.CniSocket);
+        await File.WriteAllTextAsync(Path.Combine(directory, "damaged.del"), new string('x', 100));
+
+        Assert.Contains($"{directory} removed", Uninstall(node), StringComparison.Ordinal);
+        Assert.False(Directory.Exists(directory));
+        Assert.DoesNotContain("eth0", pod.Namespace.Ip("link"), StringComparison.Ordinal);
     });
 
     [SkippableTheory]

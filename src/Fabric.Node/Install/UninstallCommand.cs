@@ -8,6 +8,7 @@ using Fabric.Kubernetes;
 using Fabric.Linux;
 using Fabric.Linux.Netlink;
 using Fabric.Messages;
+using Fabric.Messages.Cni;
 
 namespace Fabric.Node.Install;
 
@@ -55,7 +56,7 @@ internal static class UninstallCommand
             if (errors.Count > 0)
                 return 2;
             Uninstallation CreateUninstallation(Action<string> report) => new(raw.Text("state-dir")!, [raw.Text("cni-socket")!, raw.Text("admin-socket")!],
-                raw.Text("ovs-db")!, new Sysctl(raw.Text("sysctl-dir")!), features, time, report)
+                DeferredDel.DirectoryOf(raw.Text("cni-socket")!), raw.Text("ovs-db")!, new Sysctl(raw.Text("sysctl-dir")!), features, time, report)
             {
                 CleanNodeObjectAsync = nodeCleanup is null ? null : nodeCleanup.RemoveAsync,
             };

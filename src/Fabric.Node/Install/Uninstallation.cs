@@ -1,4 +1,6 @@
 using System.Collections.Immutable;
+using Fabric.Agent.CniServer;
+using Fabric.Agent.CniSpec;
 using Fabric.Agent.Features;
 using Fabric.Entities;
 using Fabric.Kubernetes;
@@ -6,6 +8,8 @@ using Fabric.Linux;
 using Fabric.Linux.Netlink;
 using Fabric.Linux.Nftables;
 using Fabric.Linux.State;
+using Fabric.Messages;
+using Fabric.Messages.Cni;
 
 namespace Fabric.Node.Install;
 
@@ -15,11 +19,12 @@ namespace Fabric.Node.Install;
 /// only if everything else is gone. An interrupted or refused run can therefore be repeated.
 /// </remarks>
 /// <param name="sockets">The agent's sockets. Their directory is removed too if it is then empty.</param>
+/// <param name="deferredDels">The directory in which the CNI binary stores DELs while no agent answers.</param>
 /// <param name="ovsDb">unix: and the absolute path of Open vSwitch's database socket.</param>
 /// <param name="report">Receives a message with the outcome for each resource.</param>
 public sealed class Uninstallation(
-    string stateDir, ImmutableArray<string> sockets, string ovsDb, Sysctl sysctl, IEnumerable<HostCleanup> features, TimeProvider time,
-    Action<string> report)
+    string stateDir, ImmutableArray<string> sockets, string deferredDels, string ovsDb, Sysctl sysctl, IEnumerable<HostCleanup> features,
+    TimeProvider time, Action<string> report)
 {
     /// <summary>The file that identifies a directory as an agent's state directory.</summary>
     private const string MarkerFile = "node-uid";
@@ -42,12 +47,10 @@ public sealed class Uninstallation(
         using var kernel = new KernelCleanup(features);
         _isClean = true;
         await using var ovs = await OpenSwitchAsync(cancellationToken);
-        var pods = kernel.Attachments.Select(a => ovs?.Pods.GetValueOrDefault(a) ?? a.ToString()).Distinct().Order(StringComparer.Ordinal).ToImmutableArray();
+        var pods = WithoutDeleted(kernel.Attachments)
+            .Select(a => ovs?.Pods.GetValueOrDefault(a) ?? a.ToString()).Distinct().Order(StringComparer.Ordinal).ToImmutableArray();
         if (!pods.IsEmpty && !force)
-        {
-            throw new IOException($"pods are attached: {FormatNames(pods)}. Without an agent the runtime can't delete them: start it again and delete them, "
-                + "or disconnect them with --force");
-        }
+            throw new IOException($"pods are attached: {FormatNames(pods)}. Delete them, or disconnect them with --force");
         if (!pods.IsEmpty)
             report($"--force disconnects these pods: {FormatNames(pods)}");
         if (!Directory.Exists(stateDir))
@@ -66,12 +69,31 @@ public sealed class Uninstallation(
         foreach (var feature in features)
             await TryAsync(feature.RemoveFiles);
         await TryAsync(() => RemoveIfEmpty(features.SelectMany(feature => feature.Folders)));
+        if (_isClean)
+            await TryAsync(RemoveDeferredDels);
         await TryAsync(RemoveSockets);
         if (CleanNodeObjectAsync is { } clean)
             await TryAsync(() => clean(report, cancellationToken));
         if (_isClean)
             await TryAsync(RemoveState);
         return _isClean;
+    }
+
+    /// <summary>Leaves out the interfaces that the runtime has deleted. The DEL of a pod's primary interface also covers its secondary ones.</summary>
+    private IEnumerable<AttachmentId> WithoutDeleted(IEnumerable<AttachmentId> attachments)
+    {
+        var deleted = DeferredDelFiles.List(deferredDels).Select(DeferredDelFiles.Read).OfType<DeferredDel>()
+            .Select(del => (del.Request.ContainerId, del.Request.IfName)).ToHashSet();
+        return attachments.Where(a =>
+            !deleted.Contains((a.Container.Value, a.IfName.Value)) && !deleted.Contains((a.Container.Value, PodAnnotations.PrimaryInterface)));
+    }
+
+    private void RemoveDeferredDels()
+    {
+        if (!Directory.Exists(deferredDels))
+            return;
+        Directory.Delete(deferredDels, recursive: true);
+        report($"{deferredDels} removed");
     }
 
     private async Task<OvsCleanup?> OpenSwitchAsync(CancellationToken cancellationToken)
@@ -91,7 +113,7 @@ public sealed class Uninstallation(
             File.Delete(socket);
             report($"{socket} removed");
         }
-        RemoveIfEmpty(sockets.Select(s => Path.GetDirectoryName(s)!).Distinct());
+        RemoveIfEmpty(sockets.Append(deferredDels).Select(s => Path.GetDirectoryName(s)!).Distinct());
     }
 
     private void RemoveIfEmpty(IEnumerable<string> directories)
