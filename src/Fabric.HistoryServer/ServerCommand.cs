@@ -5,6 +5,7 @@ using System.Net.Sockets;
 using Fabric.Actors;
 using Fabric.Archive;
 using Fabric.CommandLine;
+using Fabric.CommandLine.Output;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 using Microsoft.Extensions.Hosting;
@@ -65,7 +66,7 @@ internal sealed class ServerCommand
         }
         catch (Exception e) when (e is CommandException or ArchiveException or IOException or SocketException or KubernetesException)
         {
-            await Console.Error.WriteLineAsync($"fabric-history: {e.Message}");
+            TextOutput.Stderr.WriteLine($"fabric-history: {e.Message}");
             return (e as CommandException)?.ExitCode ?? ExitCode.Failure;
         }
     }
@@ -124,7 +125,8 @@ internal sealed class ServerCommand
         await using var api = cluster is null ? null : KubernetesApi.Open(cluster, TimeProvider.System);
         await using var server = ServerHost.Build(options, store, api, TimeProvider.System);
         await server.StartAsync(cancellationToken);
-        Console.WriteLine($"fabric-history {BuildVersion.Text} listens on {options.Address}, and keeps the history in {parsed.GetValue(_storage)}");
+        TextOutput.Stdout.WriteLine(
+            $"fabric-history {BuildVersion.Text} listens on {options.Address}, and keeps the history in {parsed.GetValue(_storage)}");
         await server.WaitForShutdownAsync(cancellationToken);
 
         bool IsOn(Option<string> option) => parsed.GetValue(option) == "on";
@@ -144,7 +146,7 @@ internal sealed class ServerCommand
     {
         using var store = OpenStore(parsed);
         using var catalog = new SegmentCatalog(store, TimeProvider.System);
-        await new NodeIndex(store).RebuildAsync(catalog, hour => Console.WriteLine($"indexed {SegmentId.FolderOf(hour)}"), cancellationToken);
+        await new NodeIndex(store).RebuildAsync(catalog, hour => TextOutput.Stdout.WriteLine($"indexed {SegmentId.FolderOf(hour)}"), cancellationToken);
     }
 
     private IObjectStore OpenStore(ParseResult parsed)

@@ -113,8 +113,6 @@ public sealed partial class CodeTests
             // These write archives and HTTP responses, or relay the escaped output of another fabric process.
             "src/Fabric.Cli/Commands/JournalCommand.cs", "src/Fabric.Cli/Commands/RelayCommand.cs", "src/Fabric.Cli/SupportBundles/SupportBundleCommand.cs",
             "src/Features/Archive/Users/HistoryGateway.cs",
-            // It prints only the server's own options and errors.
-            "src/Fabric.HistoryServer/ServerCommand.cs",
         ];
         Find(Tree.CSharp.Under("src/").Where(file => !exempt.Any(path => file.Path.StartsWith(path, StringComparison.Ordinal))), RawOutput(),
             match => $"{match}: a tenant's text could control the terminal; use TextOutput or ProgressLine.WriteMessage");

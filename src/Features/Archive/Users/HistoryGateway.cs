@@ -34,7 +34,7 @@ internal sealed class HistoryGateway : IAgentGateway
                 return await RunOnServerAsync(proxy, command, ns, interrupt.Token);
         }
 
-        await Console.Error.WriteLineAsync($"fabric: you are not allowed to query namespace {candidates[0]}. Select yours with -n, or ask an administrator "
+        ProgressLine.WriteMessage($"fabric: you are not allowed to query namespace {candidates[0]}. Select yours with -n, or ask an administrator "
             + "for the role fabric-namespace-viewer, which comes with the history server.");
         // Fall back to kubectl exec if the user may list the agent pods. Exec itself is not checked: a role may allow it for single pods only.
         var listAgentPods = new ResourceAccess("list", "", "pods", "", Namespace: AgentPods.Namespace);
@@ -90,7 +90,7 @@ internal sealed class HistoryGateway : IAgentGateway
             ? CommonOptions.ParseNode(named)
             : (await anyAgent.GetAsync(AdminPaths.Status, AdminJson.Default.StatusResult, cancellationToken)).Answer.Node;
         if (command.Node is null)
-            await Console.Error.WriteLineAsync(AgentPods.ChosenNodeNotice(node.Value));
+            ProgressLine.WriteMessage(AgentPods.ChosenNodeNotice(node.Value));
         return await command.RunLocallyAsync(
             ["--admin-socket", proxy.AddressOf(HistoryApi.AgentPath(node.Value)), .. await command.ApplyContextDefaultsAsync()]);
     }

@@ -171,7 +171,7 @@ internal static class NodeEvidenceReader
         [
             .. from entry in log.All
                let port = entry.Value
-               where port.Request!.UserBridge is null && port.Addresses.Any()
+               where port.Request is { UserBridge: null } && port.Addresses.Any()
                select new ConnectionEnd(state.Agent?.Node, port.Request!.Pod?.ToString(), [.. port.Addresses.Select(a => a.Address).OrderBy(a => a.IsV6)],
                    entry.Period, port.Request.Virtual?.Network),
         ];
