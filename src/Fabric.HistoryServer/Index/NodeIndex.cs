@@ -34,12 +34,12 @@ internal sealed class NodeIndex(IObjectStore store)
         if (entries.Count == 0)
             return;
         var day = FolderOf(DayOf(header.Id.From));
+        var parallel = new ParallelOptions { MaxDegreeOfParallelism = SegmentCatalog.Parallelism, CancellationToken = cancellationToken };
         try
         {
             await (entries.Count > MaxSingleEntries
                 ? IndexPack.WriteAsync(store, day, entries, [], cancellationToken)
-                : Parallel.ForEachAsync(entries, new ParallelOptions { MaxDegreeOfParallelism = SegmentCatalog.Parallelism, CancellationToken = cancellationToken },
-                    async (entry, token) => await store.PutAsync(day + entry, [], token)));
+                : Parallel.ForEachAsync(entries, parallel, async (entry, token) => await store.PutAsync(day + entry, [], token)));
         }
         finally
         {

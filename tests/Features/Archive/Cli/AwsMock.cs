@@ -40,7 +40,8 @@ internal sealed class AwsMock : IAsyncDisposable
         Requests.Enqueue($"{request.Method} {request.Path.Value!.TrimEnd('/')} {secret.Split("Credential=")[^1].Split('/')[0]}");
         (context.Response.StatusCode, var body) = (request.Method, request.Path.Value!.TrimEnd('/')) switch
         {
-            ("POST", "/sts") when secret == "wrong" => (403, "<ErrorResponse><Error><Code>AccessDenied</Code><Message>no such role</Message></Error></ErrorResponse>"),
+            ("POST", "/sts") when secret == "wrong" =>
+                (403, "<ErrorResponse><Error><Code>AccessDenied</Code><Message>no such role</Message></Error></ErrorResponse>"),
             ("POST", "/sts") => (200, $"""
                 <AssumeRoleWithWebIdentityResponse><AssumeRoleWithWebIdentityResult><Credentials><AccessKeyId>role-key</AccessKeyId>
                 <SecretAccessKey>s</SecretAccessKey><SessionToken>t</SessionToken><Expiration>{expiry}</Expiration></Credentials>

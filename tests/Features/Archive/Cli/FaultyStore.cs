@@ -9,7 +9,7 @@ internal sealed class FaultyStore(IObjectStore inner) : IObjectStore
 {
     private long _readBytes;
 
-    /// <summary>Asked before and after each write, except of the index's single entries. Those are concurrent, which would make a seed's meaning vary.</summary>
+    /// <summary>Asked before and after each write, except of the index's single entries. Those are concurrent, so a seed's meaning would vary.</summary>
     public Func<bool>? Fails { get; set; }
 
     /// <summary>Runs once, before the next read.</summary>

@@ -13,7 +13,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.Cli.Tests;
 
-/// <summary>A history server in this process, with the agent's client. Its clock is set by hand, and its periodic jobs run only when they are asked to.</summary>
+/// <summary>A history server in this process, with the agent's client. Its clock is set by hand, and its periodic jobs run only on request.</summary>
 internal sealed class RunningServer : TimeProvider, ILoggerProvider, IAsyncDisposable
 {
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("fab-t");

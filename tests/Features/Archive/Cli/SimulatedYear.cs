@@ -68,7 +68,8 @@ internal sealed class SimulatedYear(RunningServer server)
         }
         return count;
 
-        async Task<NodeList> GetNodesAsync(string path) => JsonSerializer.Deserialize(await connection.SendAsync(path, null, default), ArchiveJson.Default.NodeList)!;
+        async Task<NodeList> GetNodesAsync(string path) =>
+            JsonSerializer.Deserialize(await connection.SendAsync(path, null, default), ArchiveJson.Default.NodeList)!;
     }
 
     /// <returns>What is stored, and the live objects of this process.</returns>

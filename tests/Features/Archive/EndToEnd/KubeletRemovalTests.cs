@@ -29,9 +29,7 @@ public sealed class KubeletRemovalTests(GuideLab lab) : IClassFixture<GuideLab>
         manual.Shell("kubectl delete daemonset web --cascade=foreground --timeout=2m");
         manual.Shell("kubectl create namespace short; kubectl delete namespace short --timeout=1m");
 
-        manual.Shell("""kubectl patch pv history --type merge --patch '{"spec": {"claimRef": null}}'""");
-        manual.Shell("helm install fabric charts/fabric -n fabric-system --create-namespace -f installed.yaml");
-        lab.WaitForAgents();
+        InstallAgain();
         var pods = await lab.PodsAsync("db", "new");
         // From a new pod to an old one on the other node.
         pods[1].Network!.Run("ping", "-c", "1", "-w", "20", $"{pods[2].Addresses[0]}");
@@ -48,6 +46,20 @@ public sealed class KubeletRemovalTests(GuideLab lab) : IClassFixture<GuideLab>
         // Now no part of Fabric may delete it.
         manual.Shell("kubectl delete clusterrolebinding fabric-history fabric-node-history");
         manual.Shell("kubectl delete namespace fabric-system --timeout=3m");
+
+        // The documented way, although the server's node is not drained.
+        InstallAgain();
+        WaitUntilRegistered();
+        manual.Shell("kubectl delete daemonset db new --cascade=foreground --timeout=2m");
+        manual.Run("install/helm.md", "Uninstall");
+        manual.Shell($"kubectl wait {ApiService} --for=delete --timeout=1m; kubectl get pvc -n fabric-system fabric-history");
+
+        void InstallAgain()
+        {
+            manual.Shell("""kubectl patch pv history --type merge --patch '{"spec": {"claimRef": null}}'""");
+            manual.Shell("helm install fabric charts/fabric -n fabric-system --create-namespace -f installed.yaml");
+            lab.WaitForAgents();
+        }
 
         void WaitUntilRegistered() => manual.Shell(
             $"kubectl wait {ApiService} --for=create --timeout=4m; kubectl wait {ApiService} --for=condition=Available --timeout=2m");

@@ -39,6 +39,7 @@ public sealed class ServerFaultTests(ArchiveLab lab) : IClassFixture<ArchiveLab>
     private Task UntilConditionAsync(string reason) => LabWait.UntilAsync(async () =>
     {
         var nodes = (await lab.Api.ListAsync(NodeNetworkObject.Resource, ObjectQuery.All, 0, null, null, default)).Items;
-        return nodes.Count(node => node.Status?.Conditions.Any(condition => (condition.Type, condition.Reason) == (ArchiveFeature.ServerCondition, reason)) == true) == 2;
+        var conditions = nodes.SelectMany(node => node.Status?.Conditions ?? []);
+        return conditions.Count(condition => (condition.Type, condition.Reason) == (ArchiveFeature.ServerCondition, reason)) == 2;
     }, $"both nodes report {reason}", s_deadline);
 }
