@@ -38,8 +38,8 @@ internal static class KubectlPlugin
         var isWebUi = args is [UiCommand.Name, ..];
         if (isWebUi && serveUi is null)
             throw UiCommand.ExecUiProgram();
-        // The files that --journal names are on this machine, and --help needs no cluster.
-        if (isWebUi && NeedsNoCluster(args))
+        // The files that the web UI's --journal names are on this machine.
+        if (AsksForHelp(args) || isWebUi && NeedsNoCluster(args))
             return await FabricCommand.InvokeAsync(args, serveUi);
         var (pods, call) = (new AgentPods(kubectl), new PluginCommand(kubectl, node, args, local => FabricCommand.InvokeAsync(local, serveUi)));
         if (await pods.IsExecForbiddenAsync() && await RunWithoutExecAsync(call) is { } exitCode)
@@ -72,8 +72,10 @@ internal static class KubectlPlugin
         _ => args,
     };
 
+    private static bool AsksForHelp(string[] args) => args is [] || args.Any(a => a is "--help" or "-h");
+
     private static bool NeedsNoCluster(string[] args) =>
-        args is [] or ["version"] || args.Any(a => a is "--help" or "-h" or "--version" || a.StartsWith("--journal", StringComparison.Ordinal));
+        args is ["version"] || args.Any(a => a is "--version" || a.StartsWith("--journal", StringComparison.Ordinal));
 
     /// <returns>The exit code; null to fall back to kubectl exec.</returns>
     private static async Task<int?> RunWithoutExecAsync(PluginCommand call)

@@ -100,9 +100,15 @@ public sealed class KubectlPluginTests : IDisposable
         Assert.Equal((3, "fabric: no agent runs on node node-z: kubectl get pods -n fabric-system -o wide\n"), (run.ExitCode, run.Stderr));
     }
 
+    [Theory]
+    [InlineData("--help")]
+    [InlineData("why", "-h")]
+    public async Task Help_needs_no_cluster(params string[] arguments) => Assert.Equal((0, "", ""), await RunAsync("", arguments));
+
     private async Task<(int ExitCode, string Stderr, string Asked)> RunAsync(string pods, params string[] arguments)
     {
         var asked = Path.Combine(_folder.FullName, "asked");
+        await File.WriteAllTextAsync(asked, "");
         var kubectl = Path.Combine(_folder.FullName, "kubectl");
         await File.WriteAllTextAsync(kubectl, $"#!/bin/sh\necho \"$@\" >>{asked}\n" + """
             while [ "${1#--}" != "$1" ]; do shift; done
