@@ -17,8 +17,8 @@ internal static class S3Credentials
         Environment.SetEnvironmentVariable("AWS_EC2_METADATA_DISABLED", "true");
         try
         {
-            if (Variable("AWS_ACCESS_KEY_ID") is not null && Variable("AWS_SECRET_ACCESS_KEY") is not null)
-                return new EnvironmentVariablesAWSCredentials();
+            if (Variable("AWS_ACCESS_KEY_ID") is { } id && Variable("AWS_SECRET_ACCESS_KEY") is { } key)
+                return Variable("AWS_SESSION_TOKEN") is { } token ? new SessionAWSCredentials(id, key, token) : new BasicAWSCredentials(id, key);
             if (Variable("AWS_WEB_IDENTITY_TOKEN_FILE") is { } tokenFile && Variable("AWS_ROLE_ARN") is { } role)
                 return new WebIdentity(Path.GetFullPath(tokenFile), role, stsEndpoint, region);
             if (Variable("AWS_CONTAINER_CREDENTIALS_FULL_URI") is not null)
@@ -42,7 +42,8 @@ internal static class S3Credentials
             (config.ServiceURL, config.AuthenticationRegion) = ($"{endpoint}", region);
     }
 
-    private static string? Variable(string name) => Environment.GetEnvironmentVariable(name) is { Length: > 0 } value ? value : null;
+    /// <remarks>A Secret that was made with echo or from a file ends with a newline.</remarks>
+    private static string? Variable(string name) => Environment.GetEnvironmentVariable(name)?.Trim() is { Length: > 0 } value ? value : null;
 
     /// <summary>Exchanges the token for temporary keys, and again with the file's current token before those expire.</summary>
     private sealed class WebIdentity(string tokenFile, string role, Uri? endpoint, string region)

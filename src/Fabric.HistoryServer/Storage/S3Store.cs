@@ -70,6 +70,8 @@ internal sealed class S3Store : IObjectStore
     {
         OperationCanceledException => $"timed out after {s_timeout.TotalSeconds:0} s",
         DeleteObjectsException { Response.DeleteErrors: [var first, ..] } => $"{first.Code}: {first.Message}",
+        // Reads and deletions expect this code, so a listing was taken for an object's name.
+        AmazonS3Exception { ErrorCode: "NoSuchKey" } => $"{failure.Message.TrimEnd('.')}; remove the bucket's name from the endpoint's URL",
         // For example why STS has refused the role, or why TLS has failed.
         AmazonClientException or HttpRequestException when failure.InnerException is { } cause => $"{failure.Message}: {Describe(cause)}",
         _ => failure.Message,

@@ -45,7 +45,8 @@ internal sealed class AwsMock : IAsyncDisposable
             ("POST", "/sts") => (200, $"""
                 <AssumeRoleWithWebIdentityResponse><AssumeRoleWithWebIdentityResult><Credentials><AccessKeyId>role-key</AccessKeyId>
                 <SecretAccessKey>s</SecretAccessKey><SessionToken>t</SessionToken><Expiration>{expiry}</Expiration></Credentials>
-                <AssumedRoleUser><Arn>arn:aws:sts::1:assumed-role/r/s</Arn></AssumedRoleUser></AssumeRoleWithWebIdentityResult></AssumeRoleWithWebIdentityResponse>
+                <AssumedRoleUser><Arn>arn:aws:sts::1:assumed-role/r/s</Arn></AssumedRoleUser>
+                </AssumeRoleWithWebIdentityResult></AssumeRoleWithWebIdentityResponse>
                 """),
             ("GET", "/pod-identity") => (200, $$"""{"AccessKeyId": "pod-key", "SecretAccessKey": "s", "Token": "t", "Expiration": "{{expiry}}"}"""),
             ("GET", "/history") => (200, "<ListBucketResult><IsTruncated>false</IsTruncated></ListBucketResult>"),

@@ -1,4 +1,5 @@
 using Amazon.Runtime;
+using Fabric.Archive;
 using Fabric.HistoryServer;
 
 namespace Fabric.Cli.Tests;
@@ -20,6 +21,7 @@ public sealed class S3ClientTests : IAsyncLifetime
 
     [Theory]
     [InlineData("keys", "token", null, new[] { "GET /history own-key" })]
+    [InlineData("keys with newlines", "token", null, new[] { "GET /history own-key" })]
     [InlineData("role", "token", null, new[] { "POST /sts token", "GET /history role-key" })]
     [InlineData("pod identity", "token", null, new[] { "GET /pod-identity token", "GET /history pod-key" })]
     [InlineData("role", "wrong", "no such role", new[] { "POST /sts wrong" })]
@@ -30,6 +32,7 @@ public sealed class S3ClientTests : IAsyncLifetime
         Dictionary<string, string> environment = source switch
         {
             "keys" => new() { ["AWS_ACCESS_KEY_ID"] = "own-key", ["AWS_SECRET_ACCESS_KEY"] = "s" },
+            "keys with newlines" => new() { ["AWS_ACCESS_KEY_ID"] = "own-key\n", ["AWS_SECRET_ACCESS_KEY"] = "s\r\n", ["AWS_SESSION_TOKEN"] = "t\n" },
             "role" => new() { ["AWS_ROLE_ARN"] = "arn:aws:iam::123456789012:role/history", ["AWS_WEB_IDENTITY_TOKEN_FILE"] = _tokenFile },
             "pod identity" => new() { ["AWS_CONTAINER_CREDENTIALS_FULL_URI"] = $"{_aws.Url}/pod-identity", ["AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"] = _tokenFile },
             _ => [],
@@ -42,6 +45,16 @@ public sealed class S3ClientTests : IAsyncLifetime
 
         Assert.True(error is null ? run.ExitCode == 0 : run.ExitCode != 0 && run.Error.Contains(error, StringComparison.Ordinal), run.Error);
         Assert.Equal(requests, _aws.Requests.Distinct());
+    }
+
+    [Fact]
+    public async Task An_endpoint_that_includes_the_bucket_is_named_as_the_cause()
+    {
+        using var store = new S3Store(new Uri("s3://history"), new Uri($"{_aws.Url}/history"), "us-east-1", new BasicAWSCredentials("key", "s"));
+
+        var failure = await Assert.ThrowsAsync<ArchiveException>(() => store.ListFoldersAsync("segments/", default));
+
+        Assert.EndsWith("remove the bucket's name from the endpoint's URL", failure.Message, StringComparison.Ordinal);
     }
 
     [Fact]
