@@ -47,7 +47,10 @@ internal sealed record ClusterTraffic(
         };
         var all = await QueryAsync(agent, onlyNode, namespaceQuery, cancellationToken, isLive);
         var records = new TeamFlows(team).Restrict(all.Records).Where((query.Filter with { Namespace = null }).Matches);
-        return new ClusterTraffic([.. records], all.Omitted, all.Losses, all.Unresponsive) { Gaps = all.Gaps, RespondingNodes = all.RespondingNodes };
+        // A namespace that was restored from a backup is younger than its users think.
+        var gaps = isLive || namespaceQuery.Since == query.Since ? all.Gaps
+            : all.Gaps.Add($"namespace {team.Namespace} was created at {Rfc3339TimeConverter.Text(team.Since)}: only administrators can see earlier records");
+        return new ClusterTraffic([.. records], all.Omitted, all.Losses, all.Unresponsive) { Gaps = gaps, RespondingNodes = all.RespondingNodes };
     }
 
     /// <summary>Queries all nodes, or the named one, through an agent.</summary>

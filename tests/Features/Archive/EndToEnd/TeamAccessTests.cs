@@ -112,7 +112,8 @@ public sealed class TeamAccessTests(TeamLab lab, ITestOutputHelper output) : ICl
         user = lab.AddUser("dave", scene.Ns);
         (string Question, int ExitCode, string Answer)[] questions =
         [
-            ("why", 1, "no pod of namespace"), ("why deploy/web svc/db", 1, "no pod of Deployment"), ("observe --since 1h", 0, "^no flow record"),
+            ("why", 1, "no pod of namespace"), ("why deploy/web svc/db", 1, "no pod of Deployment"),
+            ("observe --since 1h", 0, "(?s)^no flow record.*was created at"),
             ("policy suggest", 1, "no labelled pod"), ($"policies --at {before}", 2, "was created at"), ($"why --until {before}", 2, "was created at"),
         ];
         foreach (var (question, exitCode, answer) in questions)
