@@ -2651,6 +2651,7 @@ rules:
   - list
   - watch
   - create
+  - delete
 - apiGroups:
   - fabric.cni.dev
   resources:

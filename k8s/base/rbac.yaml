@@ -132,10 +132,10 @@ rules:
   - apiGroups: [kubernetes.onap.io]
     resources: [onapnetworks/status]
     verbs: [patch]
-  # The node's own status object. The leader also marks those of nodes whose agent is down.
+  # The node's own status object. The leader also marks those of nodes whose agent is down, and deletes restored ones without a Node.
   - apiGroups: [fabric.cni.dev]
     resources: [nodenetworks]
-    verbs: [list, watch, create]
+    verbs: [list, watch, create, delete]
   # Its content.
   - apiGroups: [fabric.cni.dev]
     resources: [nodenetworks/status]

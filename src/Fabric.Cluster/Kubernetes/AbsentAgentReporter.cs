@@ -26,12 +26,23 @@ internal sealed class AbsentAgentReporter(IKubernetesApi api, TimeProvider time,
     private static readonly TimeSpan RepeatAfter = TimeSpan.FromMinutes(5);
 
     private readonly Informer<NodeNetworkObject, CachedStatus> _objects = new(api, NodeNetworkObject.Resource, ObjectQuery.All,
-        o => new CachedStatus(o.Metadata.ResourceVersion, o.Status is { Conditions.IsDefault: false } status ? status.Conditions : []), time, log);
+        o => new CachedStatus(o.Metadata.ResourceVersion, o.Status is { Conditions.IsDefault: false } status ? status.Conditions : [])
+        {
+            OwnerlessUid = o.Metadata.OwnerReferences is { IsDefaultOrEmpty: false } ? null : o.Metadata.Uid,
+        }, time, log);
 
     private readonly SortedDictionary<NodeName, (AbsentAgent Agent, long At)> _marked = [];
     private readonly FailureStreak _failures = new();
 
-    private sealed record CachedStatus(string? Version, ImmutableArray<ObjectCondition> Conditions);
+    private sealed record CachedStatus(string? Version, ImmutableArray<ObjectCondition> Conditions)
+    {
+        /// <summary>Null if the object has an owner.</summary>
+        public string? OwnerlessUid { get; init; }
+    }
+
+    /// <summary>The watched NodeNetworks that have no owner, for <see cref="NodeNetworkCollector"/>.</summary>
+    public IEnumerable<(string Name, string? Uid)> Ownerless =>
+        _objects.Objects.Where(o => o.Value.OwnerlessUid is not null).Select(o => (o.Key.Name, o.Value.OwnerlessUid));
 
     /// <summary>The nodes without a running agent.</summary>
     public ImmutableSortedDictionary<NodeName, AbsentAgent> Absent { get; set; } = ImmutableSortedDictionary<NodeName, AbsentAgent>.Empty;

@@ -17,6 +17,7 @@ public sealed class KubernetesNodeObjects(IKubernetesApi api, TimeProvider time,
         api, NodeObject.Resource, ObjectQuery.All, n => Observe(n, log), time, log);
 
     private readonly AbsentAgentReporter _absenceReporter = new(api, time, log);
+    private readonly NodeNetworkCollector _collector = new(api, time, log);
 
     private ImmutableSortedDictionary<ObjectKey, NodeObservation?>? _cachedObjects;
     private ImmutableSortedDictionary<NodeName, NodeObservation> _observations = ImmutableSortedDictionary<NodeName, NodeObservation>.Empty;
@@ -79,12 +80,16 @@ public sealed class KubernetesNodeObjects(IKubernetesApi api, TimeProvider time,
     {
         try
         {
-            await TaskGroup.RunAsync(token => [_nodes.RunAsync(token), _absenceReporter.RunAsync(token)], cancellationToken);
+            await TaskGroup.RunAsync(
+                token => [_nodes.RunAsync(token), _absenceReporter.RunAsync(token), _collector.RunAsync(FindOrphans, token)], cancellationToken);
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
         }
     }
+
+    private IEnumerable<(string Name, string? Uid)> FindOrphans() =>
+        _absenceReporter.Ownerless.Where(network => _nodes.HasSynced && !_nodes.Objects.ContainsKey(new ObjectKey(null, network.Name)));
 
     private static NodeObservation? Observe(NodeObject node, ILogger log)
     {

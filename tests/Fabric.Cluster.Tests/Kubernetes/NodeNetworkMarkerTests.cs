@@ -76,6 +76,19 @@ public sealed class NodeNetworkMarkerTests
         await world.Until(() => world.Ready.Status == "Unknown");
     });
 
+    [Fact]
+    public void A_restored_NodeNetwork_is_deleted_unless_its_Node_registers() => Play(async world =>
+    {
+        world.Restore("gone");
+        world.Restore("late");
+        await Task.Delay(TimeSpan.FromSeconds(90), world.Time);
+        Assert.Equal(["gone", "late", "node-a"], await world.ListNamesAsync());
+
+        world.Register("late");
+        await Task.Delay(TimeSpan.FromMinutes(1), world.Time);
+        Assert.Equal(["late", "node-a"], await world.ListNamesAsync());
+    });
+
     private static void Play(Func<World, Task> act) => SimulatedLoop.Run(async time =>
     {
         var world = new World(time);
@@ -95,7 +108,8 @@ public sealed class NodeNetworkMarkerTests
             Time = time;
             _state = ApiState.Start(time);
             _state.Load([Path.Combine(AppContext.BaseDirectory, "crds", "nodenetworks.yaml")]);
-            _state.LoadText("""{"apiVersion": "fabric.cni.dev/v1alpha1", "kind": "NodeNetwork", "metadata": {"name": "node-a"}}""");
+            Register("node-a");
+            Restore("node-a");
             AgentWrites();
             Objects = new KubernetesNodeObjects(
                 new SimulatedKubernetesApi(_state) { Before = BeforeAsync }, time, new CallbackLogger(Troubles.Add));
@@ -118,6 +132,14 @@ public sealed class NodeNetworkMarkerTests
             .GetAsync(NodeNetworkObject.Resource, null, NodeA.Value, default).GetAwaiter().GetResult().Status!;
 
         public ObjectCondition Ready => Status.Conditions.Single(c => c.Type == "Ready");
+
+        public void Register(string node) => _state.LoadText($$"""{"apiVersion": "v1", "kind": "Node", "metadata": {"name": "{{node}}"} }""");
+
+        public void Restore(string node) =>
+            _state.LoadText($$"""{"apiVersion": "fabric.cni.dev/v1alpha1", "kind": "NodeNetwork", "metadata": {"name": "{{node}}"} }""");
+
+        public ValueTask<List<string?>> ListNamesAsync() => new SimulatedKubernetesApi(_state)
+            .ListAllAsync(NodeNetworkObject.Resource, ObjectQuery.All, 10, default).Select(network => network.Metadata.Name).ToListAsync();
 
         /// <param name="state">Null: the agent is there.</param>
         public void Say(MemberState? state, string reason) => Objects.SetAbsentAgents(state is { } s
