@@ -8,7 +8,10 @@ internal static class Shards
     /// <summary>One night.</summary>
     public static readonly TimeSpan Budget = TimeSpan.FromHours(6);
 
-    private const string Bench = "bench/Fabric.Bench", Demo = "tests/Fabric.Demo";
+    private const string Bench = "bench/Fabric.Bench", Demo = "tests/Fabric.Demo", CliTests = "tests/Fabric.Cli.Tests";
+
+    /// <summary>Too slow for the release gate, which has the rest of its project.</summary>
+    private const string SimulatedYear = "Archive/SimulatedYear";
 
     /// <summary>The end-to-end classes that make sense on the kernel datapath only.</summary>
     private static readonly string[] s_encryption = ["Encryption/Encrypt*", "Encryption/OtherPrograms"], s_cluster = ["UserCluster/*"];
@@ -82,7 +85,8 @@ internal static class Shards
             new("web-ui", Minutes(5), OnHost("tests/Fabric.Browser")),
             new("agent", Minutes(10), OnHost(NodeTests)),
             new("stores", Minutes(10), OnHost("tests/Fabric.Cluster.Tests"), OnHost("tests/Fabric.Remoting.Tests")),
-            new("lint", Minutes(5), OnHost("tests/Fabric.Tidy"), OnHost("tests/Fabric.TestRunner.Tests"), OnHost("tests/Fabric.Cli.Tests")),
+            new("archive-year", Minutes(10), OnHost(CliTests, ClassSelection.Of(SimulatedYear))),
+            new("lint", Minutes(5), OnHost("tests/Fabric.Tidy"), OnHost("tests/Fabric.TestRunner.Tests"), OnHost(CliTests, new(null, [SimulatedYear]))),
         ];
         // They come last: they can use all processors, and so end together with the others.
         Part[] simulations =
