@@ -19,6 +19,12 @@ internal static class SharedKubernetes
 
     public static LabKubernetes Server => Started.Value;
 
+    public static void Stop()
+    {
+        if (Started.IsValueCreated)
+            Server.Dispose();
+    }
+
     /// <summary>kube-apiserver fills a kind's watch cache at its first use. Until then watches and this list get 429, which kubectl retries.</summary>
     public static void AwaitWatchCache(LabKubernetes server) => server.Kubectl("get", "--raw", "/apis/test.fabric.cni.dev/v1/widgets?resourceVersion=0");
 }

@@ -51,7 +51,10 @@ internal sealed partial class JobRunner(Checkout checkout, Machine machine, Buil
         if (fault is not null && (!tests.Exists(test => test.Outcome == Outcome.Failed) || log.Any(line => line.Contains("Aborted", StringComparison.Ordinal))))
             tests.Add(new TestResult(name, Outcome.Failed, Detail: string.Join('\n', [$"{fault}; {files}.log ends with:", .. log.TakeLast(ShownLogLines)])));
         if (File.Exists($"{files}.left") && File.ReadAllText($"{files}.left").Trim() is { Length: > 0 } left)
-            tests.Add(new TestResult($"{name}: cleanup", Outcome.Failed, Detail: $"the tests left behind (gone now):\n{left}"));
+        {
+            string[] detail = ["the tests left behind (gone now):", left, $"{files}.log ends with:", .. log.TakeLast(ShownLogLines)];
+            tests.Add(new TestResult($"{name}: cleanup", Outcome.Failed, Detail: string.Join('\n', detail)));
+        }
         return new JobResult(tests, processorTime);
     }
 
@@ -103,7 +106,7 @@ internal sealed partial class JobRunner(Checkout checkout, Machine machine, Buil
             ["LC_ALL"] = "C.UTF-8",
             ["TEST_TIER"] = $"{(job as TestJob)?.Tier ?? tier}".ToLowerInvariant(),
             ["LAB_DATAPATH"] = "userspace",
-            // What tests share, such as a daemon, ends when their process exits. By default that is killed 100 ms after the last test.
+            // A daemon that no test has disposed ends when their process exits. By default that is killed 100 ms after the last test.
             ["VSTEST_TESTHOST_SHUTDOWN_TIMEOUT"] = "30000",
             ["VSTEST_CONNECTION_TIMEOUT"] = "600",
         };

@@ -10,6 +10,12 @@ internal static class SharedEtcd
 
     public static LabEtcd Etcd => Started.Value;
 
+    public static void Stop()
+    {
+        if (Started.IsValueCreated)
+            Etcd.Dispose();
+    }
+
     public static EtcdOptions NewPlace(LabEtcd? etcd = null, string more = "") => Options(
         $"{(etcd ?? Etcd).Uri}?prefix=/t{Interlocked.Increment(ref _prefixes)}{more}");
 
