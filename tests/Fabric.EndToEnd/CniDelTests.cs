@@ -24,9 +24,11 @@ public sealed class CniDelTests(CniLab lab)
     public Task Del_of_what_was_never_added_succeeds() => lab.TestAsync(async () =>
     {
         using var pod = lab.First.NewPod();
-        var before = (await lab.First.EventsAsync()).Length;
         (await pod.DelAsync()).MustSucceed();
-        Assert.Equal(before, (await lab.First.EventsAsync()).Length);
+        // The node is shared, and may still be recording an earlier test's changes.
+        Assert.Empty(await pod.PortEventsAsync());
+        await pod.AddAsync();
+        Assert.NotEmpty(await pod.PortEventsAsync());
     });
 
     [SkippableFact]
