@@ -70,10 +70,10 @@ public sealed class CniAddTests(CniLab lab)
     public Task A_repeated_add_returns_the_stored_result_without_new_events() => lab.TestAsync(async () =>
     {
         using var pod = await lab.First.AddPodAsync();
-        var before = await pod.PortEventsAsync();
+        var before = await PortEventsAsync(pod);
         var again = (await pod.Call("ADD").RunAsync()).MustSucceed();
         Assert.Equal(pod.Added!.Stdout, again.Stdout);
-        Assert.Equal(before, await pod.PortEventsAsync());
+        Assert.Equal(before, await PortEventsAsync(pod));
     });
 
     [SkippableFact]
@@ -114,7 +114,7 @@ public sealed class CniAddTests(CniLab lab)
         var answers = await Task.WhenAll(calls);
         Assert.All(answers, a => a.MustSucceed());
         Assert.Single(answers.Select(a => a.Stdout).Distinct());
-        Assert.Single(await pod.PortEventsAsync(), e => e == nameof(PortEvent.AttachmentRequested));
+        Assert.Single(await PortEventsAsync(pod), e => e == nameof(PortEvent.AttachmentRequested));
         (await pod.DelAsync()).MustSucceed();
     });
 
@@ -152,4 +152,10 @@ public sealed class CniAddTests(CniLab lab)
                 pod.Dispose();
         }
     });
+
+    private static async Task<string[]> PortEventsAsync(Pod pod) =>
+    [
+        .. (await pod.Node.EventsAsync()).Where(e => e.Envelope.Stream.Key == $"{pod.ContainerId}/eth0")
+            .Select(e => e.Event.GetType().Name),
+    ];
 }

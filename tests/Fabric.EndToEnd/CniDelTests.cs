@@ -1,4 +1,7 @@
+using System.Text;
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
+using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Messages.Cni;
 
@@ -26,9 +29,17 @@ public sealed class CniDelTests(CniLab lab)
         using var pod = lab.First.NewPod();
         (await pod.DelAsync()).MustSucceed();
         // The node is shared, and may still be recording an earlier test's changes.
-        Assert.Empty(await pod.PortEventsAsync());
+        Assert.Empty(await StreamsThatNamePodAsync());
         await pod.AddAsync();
-        Assert.NotEmpty(await pod.PortEventsAsync());
+        Assert.Superset(new HashSet<string> { Port.PersistenceKind, AddressPool.PersistenceKind }, await StreamsThatNamePodAsync());
+
+        async Task<HashSet<string>> StreamsThatNamePodAsync() =>
+        [
+            .. from e in await lab.First.EventsAsync()
+               let text = $"{e.Envelope.Stream} {Encoding.UTF8.GetString(e.Envelope.Payload.Span)}"
+               where Regex.IsMatch(text, $@"\b{pod.ContainerId}\b")
+               select e.Envelope.Stream.Kind,
+        ];
     });
 
     [SkippableFact]

@@ -28,10 +28,6 @@ public sealed class Pod(EndToEndNode node, LabNamespace network, string containe
     /// <summary>Its first IPv6 address.</summary>
     public string AddressV6 => Added!.AddressAt(1);
 
-    /// <summary>The type names of the journal's events for its interface eth0.</summary>
-    public async Task<string[]> PortEventsAsync() =>
-        [.. (await Node.EventsAsync()).Where(e => e.Envelope.Stream.Key == $"{ContainerId}/eth0").Select(e => e.Event.GetType().Name)];
-
     public CniCall Call(string command) => Node.Call(command) with
     {
         ContainerId = ContainerId,
