@@ -11,6 +11,9 @@ namespace Fabric.Datapath.Reconcile;
 /// </summary>
 internal sealed class MeterReconciler(ISwitch ovs, FlowPlan plan)
 {
+    // Reused, because each ADD takes several passes.
+    private readonly Dictionary<uint, Meter> _desired = [];
+
     // As last read or set.
     private ImmutableSortedDictionary<uint, Meter> _meters = ImmutableSortedDictionary<uint, Meter>.Empty;
 
@@ -25,13 +28,13 @@ internal sealed class MeterReconciler(ISwitch ovs, FlowPlan plan)
     public async Task SetAsync(NodeState state, CancellationToken cancellationToken)
     {
         var desired = DesiredMeters(state);
-        // Most nodes have no meters, so skip the dump.
-        if (desired.IsEmpty && _meters.IsEmpty)
+        // A node without meters needs no dump.
+        if (desired.Count == 0 && _meters.IsEmpty)
             return;
         if (NeedsDump)
             _meters = (await ovs.DumpMetersAsync(cancellationToken)).ToImmutableSortedDictionary(m => m.Id, m => m);
         NeedsDump = false;
-        foreach (var meter in desired.Where(m => _meters.GetValueOrDefault(m.Id) != m))
+        foreach (var meter in desired.Values.Where(m => _meters.GetValueOrDefault(m.Id) != m).ToArray())
         {
             try
             {
@@ -56,14 +59,22 @@ internal sealed class MeterReconciler(ISwitch ovs, FlowPlan plan)
     {
         if (_meters.IsEmpty)
             return;
-        foreach (var extra in _meters.Keys.Except(DesiredMeters(state).Select(m => m.Id)).ToArray())
+        var desired = DesiredMeters(state);
+        foreach (var extra in _meters.Keys.Where(id => !desired.ContainsKey(id)).ToArray())
         {
             await ovs.DeleteMeterAsync(extra, cancellationToken);
             _meters = _meters.Remove(extra);
         }
     }
 
-    private ImmutableArray<Meter> DesiredMeters(NodeState state) => [.. state.Ports.Values.Select(MeterOf).OfType<Meter>(), .. FeatureMeters(state)];
+    /// <returns>Valid until the next call.</returns>
+    private Dictionary<uint, Meter> DesiredMeters(NodeState state)
+    {
+        _desired.Clear();
+        foreach (var meter in state.Ports.Values.Select(MeterOf).OfType<Meter>().Concat(FeatureMeters(state)))
+            _desired[meter.Id] = meter;
+        return _desired;
+    }
 
-    private IEnumerable<Meter> FeatureMeters(NodeState state) => plan.HasMeters ? plan.Sources.SelectMany(source => source.MetersOf(state)).Distinct() : [];
+    private IEnumerable<Meter> FeatureMeters(NodeState state) => plan.HasMeters ? plan.Sources.SelectMany(source => source.MetersOf(state)) : [];
 }
