@@ -27,6 +27,7 @@ internal sealed class OpenFlowChannel(
     private uint _nextXid;
     private Task _receiving = Task.CompletedTask;
     private ITimer? _keepalive;
+    private PolledSocket? _polled;
 
     // Written by the receive loop, read by the keepalive timer.
     private long _lastReceived = time.GetTimestamp();
@@ -38,6 +39,8 @@ internal sealed class OpenFlowChannel(
 
     public async Task ConnectAsync(CancellationToken cancellationToken)
     {
+        if (options.PollInterval is { } interval)
+            (_polled, _socket.Blocking) = (new PolledSocket(_socket, interval, AwaitsReply, time), false);
         await UnixSocket.ConnectAsync(_socket, address["unix:".Length..], cancellationToken).ConfigureAwait(false);
         // On the thread pool, so that the loop never runs on the caller's synchronization context.
         _receiving = Task.Run(ReceiveLoopAsync, CancellationToken.None);
@@ -108,7 +111,7 @@ internal sealed class OpenFlowChannel(
             var rest = message.Written;
             while (rest.Length > 0)
             {
-                var sent = await _socket.SendAsync(rest, SocketFlags.None, CancellationToken.None)
+                var sent = await (_polled?.SendAsync(rest) ?? _socket.SendAsync(rest, SocketFlags.None, CancellationToken.None))
                     .ConfigureAwait(false);
                 rest = rest[sent..];
             }
@@ -161,6 +164,7 @@ internal sealed class OpenFlowChannel(
 
         _keepalive?.Dispose();
         _socket.Dispose();
+        _polled?.Wake();
         foreach (var request in pending) request.Fail(CopyException(reason));
         _hello.TrySetException(CopyException(reason));
         _disconnected.TrySetResult(reason);
@@ -178,7 +182,7 @@ internal sealed class OpenFlowChannel(
             while (true)
             {
                 var freeSpace = buffer.AsMemory(filled);
-                var count = await _socket.ReceiveAsync(freeSpace, SocketFlags.None, CancellationToken.None)
+                var count = await (_polled?.ReceiveAsync(freeSpace) ?? _socket.ReceiveAsync(freeSpace, SocketFlags.None, CancellationToken.None))
                     .ConfigureAwait(false);
                 if (count == 0)
                 {
@@ -291,6 +295,11 @@ internal sealed class OpenFlowChannel(
         }
 
         if (FindRequest(xid) is { } request && request.OnError(xid, type, code)) Unregister(request);
+    }
+
+    private bool AwaitsReply()
+    {
+        lock (_gate) return _pending.Count > 0 || !_hello.Task.IsCompleted;
     }
 
     private PendingRequest? FindRequest(uint xid)

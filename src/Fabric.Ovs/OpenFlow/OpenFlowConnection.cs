@@ -68,7 +68,7 @@ public sealed partial class OpenFlowConnection : IAsyncDisposable
     public ValueTask DisposeAsync() => _channel.DisposeAsync();
 }
 
-/// <summary>The timeouts of an <see cref="OpenFlowConnection"/>.</summary>
+/// <summary>The timing of an <see cref="OpenFlowConnection"/>.</summary>
 public sealed record OpenFlowConnectionOptions
 {
     /// <summary>The timeout for connecting, and for each request.</summary>
@@ -79,6 +79,12 @@ public sealed record OpenFlowConnectionOptions
     /// counts as lost.
     /// </summary>
     public TimeSpan EchoInterval { get; init; } = TimeSpan.FromSeconds(5);
+
+    /// <summary>
+    /// If set, packet-ins are read in batches at this interval, which costs far less than waking up for each. Replies are still read promptly. Open
+    /// vSwitch drops the packets that exceed its queue of a few hundred meanwhile.
+    /// </summary>
+    public TimeSpan? PollInterval { get; init; }
 }
 
 /// <summary>The switch's features (OpenFlow 1.5.1, 7.3.1).</summary>
