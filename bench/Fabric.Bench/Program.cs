@@ -43,6 +43,7 @@ var benchmarks = new (string Name, bool NeedsLab, Func<Results, Task> Run)[]
     ("flows", true, results => FlowBenchmark.RunAsync(results, Math.Max(1, rounds / 6))),
     ("policies", true, results => PolicyBenchmark.RunAsync(results, rounds)),
     ("dns", true, results => DnsBenchmark.RunAsync(results, Math.Max(1, rounds / 4))),
+    ("lookups", true, results => LookupBenchmark.RunAsync(results, rounds)),
     ("services", true, results => ServiceBenchmark.RunAsync(results, rounds)),
     ("datapath", true, results => DatapathBenchmark.RunAsync(results, Math.Max(1, rounds / 12))),
     ("routing", true, results => RoutingBenchmark.RunAsync(results, Math.Max(1, rounds / 12))),

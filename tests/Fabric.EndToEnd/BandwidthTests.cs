@@ -31,8 +31,9 @@ public sealed class BandwidthTests(CniLab lab)
         Assert.Contains("rate=1000 burst_size=800", lab.First.Ovs.Ofctl("-O", "OpenFlow15", "dump-meters", EndToEndNode.BridgeName), StringComparison.Ordinal);
         (await pod.CheckAsync()).MustSucceed();
         (await pod.DelAsync()).MustSucceed();
-        // The controller's meter belongs to the flow records.
-        Assert.DoesNotMatch("meter=(?!controller)", lab.First.Ovs.Ofctl("-O", "OpenFlow15", "dump-meters", EndToEndNode.BridgeName));
+        // The controller's meter and 98304 to 98319 belong to the flow records.
+        Assert.DoesNotMatch(@"meter=(?!controller|9830[4-9]\b|9831\d\b)",
+            lab.First.Ovs.Ofctl("-O", "OpenFlow15", "dump-meters", EndToEndNode.BridgeName));
         await Leaks.MustBeExactlyAsync(lab.First, other);
     });
 

@@ -13,6 +13,9 @@ public sealed class DnsLayout : IFeatureTables
     /// <summary>Sends a DNS answer only to the agent while the lease is valid, and otherwise to both the pod and the agent.</summary>
     public const PipelineTable AnswerTable = (PipelineTable)152;
 
+    /// <summary>Delivers the DNS answers of all other pods, and copies them to the agent, which records failed lookups.</summary>
+    public const PipelineTable CopyTable = (PipelineTable)153;
+
     public const ushort DnsPort = 53;
 
     /// <summary>The controller id of the agent's first OpenFlow connection for DNS. DNS packets share no queue with the copies of dropped packets.</summary>
@@ -20,6 +23,9 @@ public sealed class DnsLayout : IFeatureTables
 
     /// <summary>The number of those connections. Open vSwitch has a short queue for each, so the pods are spread over several.</summary>
     public const int Controllers = 8;
+
+    /// <summary>The controller id of the connection for <see cref="CopyTable"/>.</summary>
+    public const ushort CopyControllerId = ControllerId + Controllers;
 
     /// <summary>reg0[18]: the lease is valid, so the pod gets the answer from the agent.</summary>
     public static Subfield IsHeld { get; } = OxmField.Registers[0][18, 18];
@@ -33,5 +39,5 @@ public sealed class DnsLayout : IFeatureTables
     /// <summary>The cookie of the lease flows and of the flows for resolved addresses. Neither are journalled.</summary>
     public static ulong Cookie { get; } = new Cookie(FlowKind.Unplanned, (ulong)CookieCause.Of(new PersistenceId(DnsEvents.Kind, "all")).Id).Value;
 
-    public IEnumerable<FeatureTable> Tables => [new(LeaseTable, "DnsLease"), new(AnswerTable, "DnsAnswer")];
+    public IEnumerable<FeatureTable> Tables => [new(LeaseTable, "DnsLease"), new(AnswerTable, "DnsAnswer"), new(CopyTable, "DnsCopy")];
 }

@@ -8,5 +8,8 @@ public sealed record FailedLookup([property: Redact(Sensitive.Domain)] string Na
 {
     public const string NoSuchName = "NXDOMAIN", ServerFailure = "SERVFAIL", Refused = "REFUSED";
 
+    /// <summary>The name exists, but has neither A nor AAAA records (RFC 2308, 2.2).</summary>
+    public const string NoAddress = "NODATA";
+
     public override string ToString() => $"{Error} for {Name}";
 }

@@ -23,6 +23,9 @@ public static class DnsWire
         .. records.SelectMany(record => record),
     ];
 
+    /// <param name="code">2 is SERVFAIL, 3 NXDOMAIN, and 5 REFUSED.</param>
+    public static byte[] Error(ReadOnlySpan<byte> query, byte code) => [.. query[..2], 0x81, (byte)(0x80 | code), .. Answer(query)[4..]];
+
     /// <param name="name">Null: the question's.</param>
     public static byte[] Address(string? name, IPAddress address, uint ttl) =>
         address.GetAddressBytes() is var bytes ? Record(name, bytes.Length == 4 ? A : Aaaa, ttl, bytes) : [];

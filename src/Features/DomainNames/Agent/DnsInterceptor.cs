@@ -188,7 +188,11 @@ internal sealed class DnsInterceptor(DnsOptions options, DnsConnector connect, A
         var (now, startedAt) = (time.GetUtcNow(), Elapsed);
         ForgetStreamsIfLeaseLapsed();
         learner.Update(projection.State, _programmedPolicies, now);
-        learner.Statistics.Unread += Interlocked.Exchange(ref _droppedPackets, 0);
+        if (Interlocked.Exchange(ref _droppedPackets, 0) is > 0 and var dropped)
+        {
+            learner.Statistics.Unread += dropped;
+            learner.Failures?.OnLoss(null, now);
+        }
         Volatile.Write(ref _isWoken, 0);
         for (var count = _queue.Count; count > 0 && _queue.TryDequeue(out var received); count--)
             learner.Receive(received);

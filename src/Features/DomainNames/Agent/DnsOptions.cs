@@ -15,9 +15,13 @@ public sealed record DnsOptions(
 {
     private const string Auto = "auto";
 
+    /// <summary>Whether failed lookups go into the flow records. False without flow records.</summary>
+    public bool RecordsFailures { get; init; }
+
     public static OptionSpec[] Specs =>
     [
         new("dns-records", "on|off", "Record the DNS answers of all pods, so that flow records have domain names without any policy.", "off"),
+        new("dns-failures", "on|off", "Record the failed DNS lookups of all pods, with their names, in the flow records.", "on"),
         new("dns-resolvers", "auto|ADDR[,…]", "The resolvers whose answers are trusted. auto means the cluster's DNS Service and NodeLocal DNSCache.", Auto),
         new("dns-grace-period", "TIME", "How long after its TTL a DNS answer still allows new connections.", "1m"),
         new("dns-max-names", "N", "The number of domain names that are kept for each pod.", "2000"),
@@ -40,7 +44,11 @@ public sealed record DnsOptions(
 
         return new DnsOptions(values.IsOn("dns-records"), resolvers.ToImmutable(), given.Contains(Auto),
             values.Duration("dns-grace-period", TimeSpan.FromSeconds(1), TimeSpan.FromDays(7)), values.Number("dns-max-names", 1, 100_000),
-            values.Number("dns-max-addresses", 1, 1_000_000), values.RetentionOf("dns-history"));
+            values.Number("dns-max-addresses", 1, 1_000_000), values.RetentionOf("dns-history"))
+        {
+            // Flow records depend on this feature, so they read and check their option later.
+            RecordsFailures = values.IsOn("dns-failures") && values.Raw.Text("flow-records") == "on",
+        };
     }
 }
 

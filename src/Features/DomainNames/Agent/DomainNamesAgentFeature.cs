@@ -7,12 +7,13 @@ using Fabric.Agent.Options;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Pipeline;
 using Fabric.Datapath.Reconcile;
+using Fabric.Entities;
 using Fabric.Messages;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Fabric.DomainNames.Agent;
 
-/// <summary>Intercepts DNS answers for rules with domain names. It opens no file, connection or watch until a pod's answers are needed.</summary>
+/// <summary>Finds failed lookups, and intercepts DNS answers for rules with domain names. Interception opens nothing until a pod needs it.</summary>
 public sealed class DomainNamesAgentFeature : AgentFeature
 {
     public override IEnumerable<OptionSpec> Options => DnsOptions.Specs;
@@ -22,7 +23,7 @@ public sealed class DomainNamesAgentFeature : AgentFeature
         .Tables(new DnsLayout().Tables)
         .DnsPriorities()
         .Bits(DnsLayout.IsHeld, DnsLayout.IsResent)
-        .Range(NumberKind.Meter, DnsFlows.FirstMeter, DnsFlows.LastMeter);
+        .Range(NumberKind.Meter, DnsFlows.FirstMeter, LookupCopyFlows.LastMeter);
 
     public static IContribution[] ForAgent() => [.. DomainNamesFeature.ForJournals(), new DomainNamesAgentFeature()];
 
@@ -34,13 +35,23 @@ public sealed class DomainNamesAgentFeature : AgentFeature
             values.Fail("dns-records", "without Kubernetes the DNS resolvers can't be discovered; set --dns-resolvers");
     }
 
-    public override IFlowSource NewFlowSource(NodeOptions options) => new DnsFlowSource(options.Dns.RecordsAll);
+    public override IFlowSource NewFlowSource(NodeOptions options) => new DnsFlowSource(options.Dns.RecordsAll, options.Dns.RecordsFailures);
 
-    public override void AddHostServices(IServiceCollection services, NodeOptions options) => services
+    public override void AddHostServices(IServiceCollection services, NodeOptions options)
+    {
+        services.AddSingleton(s => new LookupFailures(new PodNamespaces(s.GetRequiredService<Func<NodeState>>())));
+        if (options.Dns.RecordsFailures)
+            services.AddPart(s => s.Create<LookupCopyReader>(options.OvsRunDir));
+        AddInterception(services, options);
+    }
+
+    private static void AddInterception(IServiceCollection services, NodeOptions options) => services
         .AddPart(s => s.Create<TrustedResolvers>(options.Dns, (Func<IEnumerable<IpAddress>>)TrustedResolvers.ReadNodeLocalDnsAddresses))
         .AddSingleton(s => new DnsRecorder(token => OpenJournalAsync(s, token), s.GetRequiredService<TimeProvider>(), s.GetLogger<DnsRecorder>()))
-        .AddSingleton(s => new AnswerLearner(options.Dns, s.GetRequiredService<DnsRecorder>(), s.GetRequiredService<TrustedResolvers>().Contains))
-        .AddSingleton(s => s.GetRequiredService<AnswerLearner>().Failures)
+        .AddSingleton(s => new AnswerLearner(options.Dns, s.GetRequiredService<DnsRecorder>(), s.GetRequiredService<TrustedResolvers>().Contains)
+        {
+            Failures = options.Dns.RecordsFailures ? s.GetRequiredService<LookupFailures>() : null,
+        })
         .AddSingleton(s => s.Create<ConnectionScanner>((ConnectionLister)new OpenConnections(options.DatapathType, options.OvsRunDir).ListAsync))
         .AddPart(s =>
         {

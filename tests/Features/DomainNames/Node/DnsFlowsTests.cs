@@ -1,5 +1,8 @@
+using System.Collections.Immutable;
+using Fabric.Datapath.Reconcile;
 using Fabric.DomainNames;
 using Fabric.DomainNames.Agent;
+using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Node.Tests.Pipeline;
 using Fabric.Ovs.OpenFlow;
@@ -14,9 +17,8 @@ public sealed class DnsFlowsTests
     [Fact]
     public void The_document_shows_exactly_these_flows()
     {
-        var documented = File.ReadLines(Path.Combine(AppContext.BaseDirectory, "docs", "ovs-pipeline.md"))
-            .SkipWhile(l => l != "```domains").Skip(1).TakeWhile(l => l != "```").Where(l => !l.StartsWith('#'));
-        var cookie = new Entities.Cookie(DomainNamesFeature.FlowKind, 3).Value;
+        var documented = Documented("domains");
+        var cookie = new Cookie(DomainNamesFeature.FlowKind, 3).Value;
 
         Flow[] flows =
             [.. DnsFlows.ForBridge(PipelineExample.Network),
@@ -24,6 +26,31 @@ public sealed class DnsFlowsTests
 
         Assert.Equal(string.Join('\n', flows.OrderBy(f => f.Table).ThenByDescending(f => f.Priority)), string.Join('\n', documented));
         Assert.All(flows, flow => Assert.Equal(flow, Flow.Parse(flow.ToString())));
+    }
+
+    [Fact]
+    public void The_document_shows_the_copy_flows_with_the_first_meter()
+    {
+        var flows = LookupCopyFlows.For(PipelineExample.Network).ToArray();
+
+        Assert.Equal(string.Join('\n', flows[..^(LookupCopyFlows.Meters - 1)]), string.Join('\n', Documented("lookups")));
+        Assert.Equal(LookupCopyFlows.AllMeters.Select(m => m.Id), flows.SelectMany(f => f.Actions).OfType<ControllerAction>().Select(a => a.MeterId));
+        Assert.All(flows, flow => Assert.Equal(flow, Flow.Parse(flow.ToString())));
+    }
+
+    [Theory]
+    [InlineData(true, true)]
+    [InlineData(true, false)]
+    [InlineData(false, true)]
+    public void Answers_are_copied_only_with_the_option_and_with_meters(bool recordsFailures, bool hasMeters)
+    {
+        var source = new DnsFlowSource(recordsAll: false, recordsFailures);
+        source.Start(NodeState.Initial, PipelineExample.Network, hasMeters);
+
+        var plan = source.Update(ImmutableSortedDictionary<PersistenceId, ImmutableArray<PlannedFlow>>.Empty, NodeState.Initial);
+
+        Assert.Equal(recordsFailures && hasMeters, !plan.IsEmpty);
+        Assert.Same(plan, source.Update(plan, NodeState.Initial));
     }
 
     [Fact]
@@ -36,4 +63,7 @@ public sealed class DnsFlowsTests
     public void Without_meters_no_flow_names_one_and_no_denied_packet_is_copied() => Assert.Equal(
         [new ControllerAction(56), new ControllerAction(56)],
         DnsFlows.ForPod(PipelineExample.Network, s_pod, hasMeters: false).SelectMany(flow => flow.Actions).OfType<ControllerAction>());
+
+    private static IEnumerable<string> Documented(string block) => File.ReadLines(Path.Combine(AppContext.BaseDirectory, "docs", "ovs-pipeline.md"))
+        .SkipWhile(l => l != $"```{block}").Skip(1).TakeWhile(l => l != "```").Where(l => !l.StartsWith('#'));
 }

@@ -12,17 +12,18 @@ namespace Fabric.DomainNames.Agent;
 /// Plans <see cref="DnsFlows"/> for the watched pods: those whose DNS answers the agent reads. <see cref="AnswerLearner"/> manages the flows for resolved
 /// addresses.
 /// </summary>
-internal sealed class DnsFlowSource(bool recordsAll) : IFlowSource
+/// <param name="recordsFailures">Whether to plan <see cref="LookupCopyFlows"/> too. Without meters there are none.</param>
+internal sealed class DnsFlowSource(bool recordsAll, bool recordsFailures) : IFlowSource
 {
     /// <summary>The flow owner's kind. It sorts after that of ports, so the description of a flow change names a new pod first.</summary>
     private const string OwnerKind = "resolver";
 
-    private static readonly PersistenceId s_bridgeOwner = new(OwnerKind, "bridge");
+    private static readonly PersistenceId s_bridgeOwner = new(OwnerKind, "bridge"), s_copyOwner = new(OwnerKind, "copies");
 
     private readonly Dictionary<AttachmentId, WatchedPod> _planned = [];
     private (NodeState State, ImmutableArray<WatchedPod> Pods) _watched = (NodeState.Initial, []);
     private ImmutableArray<WatchedPod> _plannedPods = [];
-    private ImmutableArray<PlannedFlow> _bridgeFlows = [];
+    private ImmutableArray<PlannedFlow> _bridgeFlows = [], _copyFlows = [];
     private NetworkParameters? _network;
     private bool _hasMeters;
     private bool _hasDomains;
@@ -33,11 +34,14 @@ internal sealed class DnsFlowSource(bool recordsAll) : IFlowSource
     public void Start(NodeState state, NetworkParameters network, bool hasMeters)
     {
         (_network, _hasMeters, _plannedPods, _bridgeFlows) = (network, hasMeters, [], [.. DnsFlows.ForBridge(network).Select(PlannedFlow.Of)]);
+        _copyFlows = recordsFailures && hasMeters ? [.. LookupCopyFlows.For(network).Select(PlannedFlow.Of)] : [];
         _planned.Clear();
     }
 
     public Plan Update(Plan plan, NodeState state)
     {
+        if (!_copyFlows.IsEmpty && !plan.ContainsKey(s_copyOwner))
+            plan = plan.Add(s_copyOwner, _copyFlows);
         var pods = GetWatchedPods(state);
         if (pods == _plannedPods)
             return plan;
@@ -59,7 +63,11 @@ internal sealed class DnsFlowSource(bool recordsAll) : IFlowSource
         return pods.IsEmpty || _bridgeFlows.IsEmpty ? plan.Remove(s_bridgeOwner) : plan.SetItem(s_bridgeOwner, _bridgeFlows);
     }
 
-    public IEnumerable<Meter> MetersOf(NodeState state) => GetWatchedPods(state) is { IsEmpty: false } pods ? pods.SelectMany(DnsFlows.MetersOf) : [];
+    public IEnumerable<Meter> MetersOf(NodeState state)
+    {
+        var copyMeters = recordsFailures ? LookupCopyFlows.AllMeters : [];
+        return GetWatchedPods(state) is { IsEmpty: false } pods ? copyMeters.Concat(pods.SelectMany(DnsFlows.MetersOf)) : copyMeters;
+    }
 
     public ImmutableArray<Flow> ClaimUnplanned(List<Flow> flows, List<GroupDescription> unplanned, NodeState state)
     {

@@ -17,6 +17,9 @@ internal static class DnsPriority
     {
         /// <summary>Below the flows that reverse NAT.</summary>
         public const ushort Answer = 300;
+
+        /// <summary>For pods that have no <see cref="Answer"/> flows.</summary>
+        public const ushort CopiedAnswer = 290;
     }
 
     public static class DnsLease
@@ -37,9 +40,18 @@ internal static class DnsPriority
         public const ushort Copy = 100;
     }
 
+    public static class DnsCopy
+    {
+        /// <summary>Outputs an answer to the tunnel or the host without a copy. It is copied when it reaches its pod.</summary>
+        public const ushort Transit = 200;
+
+        public const ushort Copy = 100;
+    }
+
     internal static Reservations DnsPriorities(this Reservations reservations) => reservations
         .Priorities(PolicyLayout.EgressDeniedTable, EgressDenied.Copy)
-        .Priorities(PipelineTable.Output, Output.Answer)
+        .Priorities(PipelineTable.Output, Output.Answer, Output.CopiedAnswer)
+        .Priorities(DnsLayout.CopyTable, DnsCopy.Transit, DnsCopy.Copy)
         .Priorities(DnsLayout.LeaseTable, DnsLease.Lease)
         .Priorities(DnsLayout.AnswerTable, DnsAnswer.Held, DnsAnswer.Fragment, DnsAnswer.Copy);
 }

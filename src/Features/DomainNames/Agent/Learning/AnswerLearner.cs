@@ -41,7 +41,8 @@ internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Fu
 
     public DnsStatistics Statistics { get; } = new();
 
-    public LookupFailures Failures { get; } = new();
+    /// <summary>Null if failed lookups are not recorded.</summary>
+    public LookupFailures? Failures { get; init; }
 
     public IEnumerable<PodLearner> Pods => _pods.Values;
 
@@ -77,6 +78,7 @@ internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Fu
     /// <param name="programmed">The policies whose flows are confirmed on the bridge. Their rules also apply until the latest ones are confirmed.</param>
     public void Update(NodeState latest, PolicyState programmed, DateTimeOffset now)
     {
+        _now = now;
         if (!ReferenceEquals(latest.Policies, _evaluator.State))
             (_evaluator, _balancers) = (new PolicyEvaluator(latest.Policies), _balancers.Update(latest.Policies));
         if (WatchedPod.HaveSameInputs(latest, _inputs.Latest) && HaveSameRules(programmed, _inputs.Programmed))
@@ -139,6 +141,7 @@ internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Fu
     public void RecordLoss(uint port, DnsLoss cause, long packets)
     {
         _ = cause == DnsLoss.Rate ? Statistics.LostByRate += packets : Statistics.LostInQueues += packets;
+        Failures?.OnLoss(port, _now);
         if (_byPort.TryGetValue(port, out var pod))
             Statistics.LastLoss = (_now, pod.Pod, cause, packets);
     }
@@ -147,7 +150,7 @@ internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Fu
     {
         var pod = _byPort.GetValueOrDefault(received.ValueOf(received.IsDenied ? OxmField.InPort : RegisterLayout.OutPort.Field));
         var queued = pod is not null && !received.IsDenied && IpPacket.Read(received.Packet.Frame) is { } packet
-            ? pod.Read(received, packet, isTrusted(packet.Source)) : new QueuedPacket(received);
+            ? Read(pod, received, packet) : new QueuedPacket(received);
         if (pod?.PacketQueue.Count < MaxQueuedPerPod)
         {
             pod.PacketQueue.Enqueue(queued);
@@ -199,6 +202,16 @@ internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Fu
 
     private DateTimeOffset ExpiryOf(int ttlSeconds, DateTimeOffset now) => now + TimeSpan.FromSeconds(ttlSeconds) + options.GracePeriod;
 
+    /// <summary>Reports failed lookups on arrival, so that neither the pod's rate limit nor an untrusted resolver hides an answer.</summary>
+    private QueuedPacket Read(PodLearner pod, ReceivedPacket received, IpPacket packet)
+    {
+        var (queued, port) = (pod.Read(received, packet, isTrusted(packet.Source)), received.ValueOf(RegisterLayout.OutPort.Field));
+        Failures?.Enqueue(LookupAnswer.ReadDatagram(port, packet, _now));
+        foreach (var message in packet.Protocol == PortRange.Tcp ? queued.Content.Messages : [])
+            Failures?.Enqueue(LookupAnswer.Read(port, packet, message.Span, _now));
+        return queued;
+    }
+
     private void ProcessQueue(PodLearner pod, DateTimeOffset now, TimeSpan elapsed)
     {
         for (var remaining = PacketsPerBatch; remaining > 0 && pod.PacketQueue.TryPeek(out var queued); remaining--)
@@ -235,8 +248,6 @@ internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Fu
             _ = response is null ? Statistics.Malformed++ : isFromTrusted ? Statistics.Trusted++ : Statistics.Untrusted++;
             if (response is null)
                 continue;
-            foreach (var client in (pod.Watched?.Addresses ?? []).Where(address => address.IsV6 == resolver.IsV6).Take(1))
-                Failures.Add(new ConnectionTuple(client, resolver, packet.Protocol, DnsLayout.DnsPort), response.Name, response.Error, now);
             var answers = AnswersIn(response, resolver, isFromTrusted ? DnsAnswerStatus.Valid : DnsAnswerStatus.Untrusted, now).ToList();
             if (isFromTrusted)
                 answers.AddRange(FollowAliases(pod, response, answers, now));

@@ -79,7 +79,7 @@ internal sealed class PodLearner
 
         // A copied handshake shows that there was no lease, so the pod may have completed a later one from the same port unnoticed.
         var content = isTrusted ? _trustedReader.Read(packet, received.At, acceptsHandshake: received.IsHeld) : _untrustedReader.Read(packet, received.At);
-        return new QueuedPacket(received) { Resolver = packet.Source, Protocol = packet.Protocol, IsTrusted = isTrusted, Content = content };
+        return new QueuedPacket(received) { Resolver = packet.Source, IsTrusted = isTrusted, Content = content };
     }
 
     /// <inheritdoc cref="MessageReader.ForgetStreams"/>

@@ -23,8 +23,6 @@ internal sealed record QueuedPacket(ReceivedPacket Received)
 {
     public IpAddress Resolver { get; init; }
 
-    public byte Protocol { get; init; }
-
     public bool IsTrusted { get; init; }
 
     public PacketContent Content { get; init; } = PacketContent.None;

@@ -28,9 +28,6 @@ internal sealed record DnsResponse(string Name, ImmutableArray<string> Aliases, 
     /// <summary>The addresses that the additional section has for the targets of those SRV, SVCB and HTTPS records.</summary>
     public ImmutableArray<DnsResponse> Targets { get; init; } = [];
 
-    /// <summary>As <see cref="FailedLookup.Error"/>; null if the response has none.</summary>
-    public string? Error { get; init; }
-
     /// <returns>Null if the message is malformed. Only a successful response has addresses.</returns>
     public static DnsResponse? Read(ReadOnlyMemory<byte> bytes)
     {
@@ -45,20 +42,8 @@ internal sealed record DnsResponse(string Name, ImmutableArray<string> Aliases, 
             return null;
         }
 
-        if (message is not { IsQuery: false, OperationCode: OperationCode.Query, Questions: [var question] })
-            return s_none;
-        if (message.ReturnCode == ReturnCode.NoError)
-            return FollowCnameChain(TextOf(question.Name), ByName(message.AnswerRecords), message.AdditionalRecords);
-        var error = message.ReturnCode switch
-        {
-            ReturnCode.NxDomain => FailedLookup.NoSuchName,
-            ReturnCode.ServerFailure => FailedLookup.ServerFailure,
-            ReturnCode.Refused => FailedLookup.Refused,
-            _ => null,
-        };
-        // Only errors of address lookups are reported. Programs expect others to fail, such as reverse lookups.
-        return question.RecordType is RecordType.A or RecordType.Aaaa && TextOf(question.Name) is var name && IsName(name)
-            ? new DnsResponse(name, [], []) { Error = error }
+        return message is { IsQuery: false, OperationCode: OperationCode.Query, ReturnCode: ReturnCode.NoError, Questions: [var question] }
+            ? FollowCnameChain(TextOf(question.Name), ByName(message.AnswerRecords), message.AdditionalRecords)
             : s_none;
     }
 

@@ -12,11 +12,15 @@ internal readonly record struct IpPacket(IpAddress Source, byte Protocol, ReadOn
     private const byte V6Fragment = 44;
     private const int MoreFragmentsV4 = 0x2000;
 
+    public IpAddress Target { get; init; }
+
     /// <returns>Null if the frame has no complete IP packet.</returns>
     public static IpPacket? Read(ReadOnlyMemory<byte> frame) => frame.Length < EthernetBytes + V4Bytes ? null : U16(frame.Span, 12) switch
     {
-        0x0800 => ReadV4(frame[EthernetBytes..]),
-        0x86dd => ReadV6(frame[EthernetBytes..]),
+        0x0800 => ReadV4(frame[EthernetBytes..]) is { } packet
+            ? packet with { Target = IpAddress.V4(BinaryPrimitives.ReadUInt32BigEndian(frame.Span[(EthernetBytes + 16)..])) } : null,
+        0x86dd => ReadV6(frame[EthernetBytes..]) is { } packet
+            ? packet with { Target = IpAddress.V6(BinaryPrimitives.ReadUInt128BigEndian(frame.Span[(EthernetBytes + 24)..])) } : null,
         _ => null,
     };
 

@@ -1,0 +1,73 @@
+using Fabric.Agent.Base;
+using Fabric.Datapath.Pipeline;
+using Fabric.Entities;
+using Fabric.Messages;
+using Fabric.Ovs.OpenFlow;
+using Microsoft.Extensions.Logging;
+
+namespace Fabric.DomainNames.Agent;
+
+/// <summary>Passes the copies of DNS answers to <see cref="LookupFailures"/>, and reports lost ones. Lives on the event loop.</summary>
+/// <remarks>It has its own OpenFlow connection, so the copies share no queue with held answers or denied packets.</remarks>
+internal sealed class LookupCopyReader(string runDirectory, LookupFailures failures, Func<NodeState> state, TimeProvider time, ILogger<LookupCopyReader> log)
+    : IAgentPart
+{
+    private static readonly TimeSpan s_lossInterval = TimeSpan.FromSeconds(2);
+
+    /// <summary>Waking up for each copy would cost many times more than reading it.</summary>
+    private static readonly OpenFlowConnectionOptions s_batched = new() { PollInterval = TimeSpan.FromMilliseconds(500) };
+
+    public async Task RunAsync(CancellationToken cancellationToken)
+    {
+        var backoff = new Backoff(TimeSpan.FromMilliseconds(50), TimeSpan.FromSeconds(2));
+        while (true)
+        {
+            try
+            {
+                if (state().Bridge.Configured is { } bridge)
+                    await ReadAsync($"unix:{runDirectory}/{bridge.Bridge}.mgmt", backoff, cancellationToken);
+            }
+            catch (OpenFlowException e)
+            {
+                // The reconciler reports an outage of Open vSwitch.
+                log.LogDebug("copies of DNS answers are not read: {Reason}", e.Message);
+                failures.OnLoss(null, time.GetUtcNow());
+                failures.LossesKnownUntil = DateTimeOffset.MaxValue;
+            }
+            await Task.Delay(backoff.Next(), time, cancellationToken);
+        }
+    }
+
+    private async Task ReadAsync(string address, Backoff backoff, CancellationToken cancellationToken)
+    {
+        var losses = new CopyLosses();
+        await using var connection = await OpenFlowConnection.ConnectAsync(address, time, s_batched, cancellationToken);
+        await connection.SetControllerIdAsync(DnsLayout.CopyControllerId, cancellationToken);
+        // Subscribing to packet-ins also sets the bridge's fragment handling, which must match the reconciler's setting.
+        await connection.SetFragmentHandlingAsync(FragmentHandling.NxMatch, cancellationToken);
+        await connection.ReceivePacketsAsync(packet => Receive(packet, losses), cancellationToken);
+        backoff.Reset();
+        failures.OnLoss(null, time.GetUtcNow());
+        while (!connection.Disconnected.IsCompleted)
+        {
+            var now = time.GetUtcNow();
+            if (losses.IsOutdated || failures.HasPending)
+            {
+                foreach (var port in losses.Update(await connection.DumpMeterStatisticsAsync(null, cancellationToken)))
+                    failures.OnLoss(port, time.GetUtcNow());
+            }
+            failures.LossesKnownUntil = now;
+            await Task.Delay(s_lossInterval, time, cancellationToken);
+        }
+        throw await connection.Disconnected;
+    }
+
+    /// <summary>Runs on the connection's thread.</summary>
+    private void Receive(PacketIn copy, CopyLosses losses)
+    {
+        var port = (uint)(copy.Metadata.Find(RegisterLayout.OutPort.Field)?.Value ?? 0);
+        losses.OnReceived(port);
+        if (IpPacket.Read(copy.Frame) is { } packet)
+            failures.Enqueue(LookupAnswer.ReadDatagram(port, packet, time.GetUtcNow()));
+    }
+}

@@ -1,0 +1,148 @@
+using System.Collections.Concurrent;
+using Fabric.Messages;
+
+namespace Fabric.DomainNames.Agent;
+
+/// <summary>A failed DNS lookup, and how often it was repeated.</summary>
+/// <param name="Query">From the pod to its resolver.</param>
+public sealed record LookupFailure(ConnectionTuple Query, FailedLookup Lookup, DateTimeOffset At, int Count);
+
+/// <summary>Collects the lookups that failed for the application (docs/reference/domain-names.md). Lives on the event loop.</summary>
+/// <remarks>
+/// A pod tries a name with each of its search domains, and most of these get NXDOMAIN. So the errors are grouped into a <see cref="NameSearch"/>, which
+/// counts only if no success follows. Unless its answers prove that, it also must not be near a lost answer, which may have been the success.
+/// </remarks>
+public sealed class LookupFailures
+{
+    internal const int MaxQueued = 4096, MaxSearchesPerPod = 32, MaxSearches = 2048;
+
+    /// <summary>How long a search waits for the answer of the other type, or for a retry at the next server.</summary>
+    private static readonly TimeSpan s_retryWait = TimeSpan.FromSeconds(2);
+
+    /// <summary>How long a search that may go on waits for its next step: more than a client's timeout of 5 s.</summary>
+    private static readonly TimeSpan s_nextStepWait = TimeSpan.FromSeconds(6);
+
+    private static readonly TimeSpan s_repetitionWait = TimeSpan.FromMinutes(1);
+
+    private readonly IPodNamespaces _namespaces;
+    private readonly ConcurrentQueue<LookupAnswer> _queue = [];
+    private readonly Dictionary<uint, List<NameSearch>> _searches = [];
+    private readonly DateTimeOffset[] _lostAt = new DateTimeOffset[LookupCopyFlows.Meters];
+    private int _count, _hasOverflowed;
+
+    internal LookupFailures(IPodNamespaces namespaces) => _namespaces = namespaces;
+
+    /// <summary>The time up to which all losses have been reported.</summary>
+    internal DateTimeOffset LossesKnownUntil { get; set; } = DateTimeOffset.MaxValue;
+
+    internal bool HasPending => _count > 0 || !_queue.IsEmpty;
+
+    public IReadOnlyList<LookupFailure> TakeConfirmed(DateTimeOffset now)
+    {
+        if (Interlocked.Exchange(ref _hasOverflowed, 0) != 0)
+            OnLoss(null, now);
+        for (var left = _queue.Count; left > 0 && _queue.TryDequeue(out var answer); left--)
+            Add(answer);
+
+        List<LookupFailure> confirmed = [];
+        foreach (var (port, searches) in _searches)
+        {
+            _count -= searches.RemoveAll(search => !Evaluate(port, search, now, confirmed));
+            if (searches.Count == 0)
+                _searches.Remove(port);
+        }
+        return confirmed;
+    }
+
+    /// <summary>Can be called on any thread.</summary>
+    internal void Enqueue(LookupAnswer? answer)
+    {
+        if (answer is null)
+            return;
+        if (_queue.Count < MaxQueued)
+            _queue.Enqueue(answer.Value);
+        else
+            Volatile.Write(ref _hasOverflowed, 1);
+    }
+
+    /// <summary>Reports that answers were not read.</summary>
+    /// <param name="port">Stands for all pods that share its meter; null for all pods.</param>
+    internal void OnLoss(uint? port, DateTimeOffset now)
+    {
+        foreach (ref var at in port is { } number ? _lostAt.AsSpan(LookupCopyFlows.MeterIndexOf(number), 1) : _lostAt)
+            at = now > at ? now : at;
+    }
+
+    /// <returns>Whether to keep the search. A reported one is kept while the client repeats it, so that it is never seen from the middle.</returns>
+    private bool Evaluate(uint port, NameSearch search, DateTimeOffset now, List<LookupFailure> confirmed)
+    {
+        var age = now - search.ChangedAt;
+        if (age < s_retryWait || search.HasSucceeded)
+            return age < s_retryWait;
+        if (!search.IsConclusive)
+        {
+            if (_lostAt[LookupCopyFlows.MeterIndexOf(port)] >= search.StartedAt - s_retryWait)
+                return false;
+            if (age < s_nextStepWait || LossesKnownUntil < search.ChangedAt + s_nextStepWait - s_retryWait || search.IsAmbiguous)
+                return age < s_repetitionWait;
+        }
+
+        if (search.TakeFailure(_namespaces.Contains, now) is not { } failure)
+            return false;
+        confirmed.Add(failure);
+        return true;
+    }
+
+    private void Add(LookupAnswer answer)
+    {
+        if (answer.Error is null)
+        {
+            foreach (var search in _searches.GetValueOrDefault(answer.Port) ?? [])
+                search.OnSuccess(answer);
+            return;
+        }
+
+        if (!_searches.TryGetValue(answer.Port, out var searches))
+            _searches[answer.Port] = searches = [];
+        Find(searches, answer)?.Add(answer);
+    }
+
+    /// <summary>Finds or starts the search that a failed query is a step of.</summary>
+    private NameSearch? Find(List<NameSearch> searches, LookupAnswer answer)
+    {
+        var (name, ns) = (answer.Name, _namespaces.Of(answer.Port));
+        var search = searches.Where(s => s.Includes(name)).MaxBy(s => s.Name.Length);
+        var infix = $".{ns}.svc.";
+        if (ns is not null && name.LastIndexOf(infix, StringComparison.Ordinal) is > 0 and var end && end >= (search?.Name.Length ?? 0))
+        {
+            if (search is { HasClusterDomains: true } && search.Name.Length == end)
+                return search;
+            var bare = name[..end];
+            search = searches.Find(s => s.IsFor(bare)) ?? Start(searches, answer);
+            search?.SetName(bare, (ns, name[(end + infix.Length)..]));
+            return search;
+        }
+
+        // The bare name shows that earlier queries had search domains.
+        bool IsEarlierStep(NameSearch other) => !other.HasClusterDomains && NameSearch.IsPrefix(name, other.Name);
+        if (search is null && (search = searches.Find(IsEarlierStep)) is not null)
+            search.SetName(name, null);
+        _count -= searches.RemoveAll(IsEarlierStep);
+        return search ?? Start(searches, answer);
+    }
+
+    private NameSearch? Start(List<NameSearch> searches, LookupAnswer answer)
+    {
+        if (searches.Count >= MaxSearchesPerPod || _count >= MaxSearches)
+            _count -= searches.RemoveAll(search => search.HasSucceeded || search.IsAmbiguous && answer.At - search.ChangedAt >= s_retryWait);
+        if (searches.Count >= MaxSearchesPerPod || _count >= MaxSearches)
+        {
+            OnLoss(answer.Port, answer.At);
+            return null;
+        }
+
+        _count++;
+        searches.Add(new NameSearch(answer));
+        return searches[^1];
+    }
+}
