@@ -7,8 +7,8 @@ namespace Fabric.Diagnosis;
 /// <remarks>A route is one client's connections to the destination. It has a leg for each target pod or endpoint.</remarks>
 internal static class Investigation
 {
-    /// <returns>A warning for each gap in a node's evidence.</returns>
-    public static async Task<List<string>> RunAsync(EvidenceSource source, List<RoutePlan> plans)
+    /// <returns>The gaps in the nodes' evidence.</returns>
+    public static async Task<List<EvidenceGap>> RunAsync(EvidenceSource source, List<RoutePlan> plans)
     {
         var routes = plans.SelectMany(plan => plan.Routes).ToList();
         var nodes = routes.SelectMany(route => route.Nodes).ToHashSet();
@@ -35,7 +35,7 @@ internal static class Investigation
         // A team (a namespace-scoped user) may see only its own routes.
         if (source is { Team: { } team, Contacts: { } contacts })
             plans.ForEach(new TeamRouteFilter(source, team, contacts).Apply);
-        return [.. evidence.SelectMany(node => node.Value.Gaps, (node, gap) => $"Node {node.Key}: {gap}."),
+        return [.. evidence.SelectMany(node => node.Value.Gaps, (node, gap) => EvidenceGap.Parse($"Node {node.Key}: {gap}.")),
             .. await FindGapsAsync(source, journals.HistoriesAt(source.Range.Since))];
     }
 
@@ -89,15 +89,17 @@ internal static class Investigation
         return [.. records.Where(node => node.Value.HasRecords).Select(node => node.Key)];
     }
 
-    private static async Task<List<string>> FindGapsAsync(EvidenceSource source, Dictionary<NodeName, NodeHistory> histories)
+    private static async Task<List<EvidenceGap>> FindGapsAsync(EvidenceSource source, Dictionary<NodeName, NodeHistory> histories)
     {
-        var gaps = new List<string>();
+        var gaps = new List<EvidenceGap>();
         foreach (var (node, history) in histories)
         {
             if (history.Extent.DroppedThrough > 0 && await history.FirstStateTimeAsync(source.Cancellation) is var first && first > source.Range.Since)
-                gaps.Add($"Node {node}: its journal begins at {DiagnosisText.Time(first)}.");
+                gaps.Add(new EvidenceGap($"Node {node}: its journal begins at {DiagnosisText.Time(first)}.", Period.Always with { To = first }));
             gaps.AddRange((await history.ListGapsAsync(source.Cancellation)).Where(gap => gap.To > source.Range.Since && gap.From < source.EndTime)
-                .Select(gap => $"Node {node} recorded nothing from {DiagnosisText.Time(gap.From)} to {DiagnosisText.Time(gap.To)}: {gap.Reason}."));
+                .Select(gap => new EvidenceGap(
+                    $"Node {node} recorded nothing from {DiagnosisText.Time(gap.From)} to {DiagnosisText.Time(gap.To)}: {gap.Reason}.",
+                    new Period(gap.From, gap.To))));
         }
         return gaps;
     }

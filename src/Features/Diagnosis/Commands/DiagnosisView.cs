@@ -10,30 +10,34 @@ internal static class DiagnosisView
     /// <param name="isSurvey">Whether the incidents are of different connections.</param>
     public static void Write(DiagnosisResult result, bool isSurvey, bool isVerbose, TextOutput output)
     {
-        foreach (var line in Lines(result, isSurvey, isVerbose ? int.MaxValue : MaxIncidents))
+        foreach (var line in Lines(result, isSurvey, isVerbose))
             output.WriteLine(line.TrimEnd(' '));
     }
 
-    private static IEnumerable<string> Lines(DiagnosisResult result, bool isSurvey, int maxIncidents)
+    private static IEnumerable<string> Lines(DiagnosisResult result, bool isSurvey, bool isVerbose)
     {
+        var (incidents, maxIncidents) = isVerbose ? (result.Incidents, int.MaxValue) : (result.ProminentIncidents, MaxIncidents);
         yield return isSurvey && result.Status == DiagnosisStatus.Allowed ? result.Summary : $"{result.StatusSymbol} {result.Summary}";
-        foreach (var (index, incident) in result.Incidents.Take(maxIncidents).Index())
+        foreach (var (index, incident) in incidents.Take(maxIncidents).Index())
         {
             yield return "";
             if (index > 0 || !result.SummaryCoversFirstIncident)
                 yield return $"{(incident.To is not null ? "Earlier: " : isSurvey ? "" : "Also: ")}✗ {incident.PeriodText}: {incident.Reason}.";
-            foreach (var line in (isSurvey ? incident.Connections : []).Concat(Details(incident)))
+            foreach (var line in (!isSurvey ? [] : isVerbose ? incident.Connections : incident.FirstConnections).Concat(Details(incident)))
                 yield return $"  {line}";
         }
-        if (result.Incidents.Length > maxIncidents)
+        if (incidents.Length > maxIncidents)
         {
             yield return "";
-            yield return $"… and {result.Incidents.Length - maxIncidents} more; --verbose shows all.";
+            yield return $"… and {incidents.Length - maxIncidents} more; --verbose shows all.";
         }
         // A cause with few attempts, such as a blocked DNS lookup, may matter most.
-        foreach (var ongoing in result.Incidents.Skip(maxIncidents).Where(incident => incident.To is null))
+        foreach (var ongoing in incidents.Skip(maxIncidents).Where(incident => incident.To is null))
             yield return $"✗ {ongoing.PeriodText}: {ongoing.Reason}.";
-        var caveats = result.Caveats.ToList();
+        var foldedHeading = isVerbose ? "Also recorded:" : "Also recorded (--verbose has the details):";
+        foreach (var line in result.Folded.IsEmpty ? [] : result.Folded.Select(folded => $"  {folded.Text}").Prepend(foldedHeading).Prepend(""))
+            yield return line;
+        var caveats = result.Caveats.Concat(isVerbose ? result.MinorNotes : []).ToList();
         foreach (var line in caveats.Count == 0 ? [] : caveats.Select(note => $"! {note}").Prepend(""))
             yield return line;
     }

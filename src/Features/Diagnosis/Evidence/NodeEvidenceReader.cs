@@ -128,7 +128,7 @@ internal static class NodeEvidenceReader
         // A loss is a gap in the recording, not packet loss. With the limit 0, no flows are read.
         var onlyLosses = new TrafficQuery(query.Since, query.Until, TrafficFilter.All) { Limit = 0 };
         var losses = TrafficReader.Read(path, s_thisNode, onlyLosses, cancellationToken).Losses
-            .Select(loss => $"{loss.Description}, last at {Rfc3339TimeConverter.Text(loss.Last)}");
+            .Select(loss => $"{loss.Description}, first at {Rfc3339TimeConverter.Text(loss.First)}, last at {Rfc3339TimeConverter.Text(loss.Last)}");
         var truncationNote = truncatedAt is { } at && at > query.Since
             ? $"its connection attempts before {Rfc3339TimeConverter.Text(at)} exceed the query limit: choose a shorter time range"
             : null;

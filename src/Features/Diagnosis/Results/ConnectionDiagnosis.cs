@@ -54,8 +54,8 @@ internal sealed class ConnectionDiagnosis(EvidenceSource source, RoutePlan plan,
     {
         var plan = await new RoutePlanner(source, MaxLegs).PlanAsync(connection);
         var lookups = await DnsDiagnosis.PlanAsync(source, plan);
-        plan.Notes.AddRange(await Investigation.RunAsync(source, [plan, .. lookups]));
-        return new ConnectionDiagnosis(source, plan, lookups).BuildResult();
+        var gaps = await Investigation.RunAsync(source, [plan, .. lookups]);
+        return new ConnectionDiagnosis(source, plan, lookups).BuildResult(gaps);
     }
 
     private static bool FailsCompletely(ClientRoute route)
@@ -64,27 +64,25 @@ internal sealed class ConnectionDiagnosis(EvidenceSource source, RoutePlan plan,
         return ongoing.Count > 0 && route.Legs.TrueForAll(leg => !leg.Period.IsOpen || ongoing.Exists(finding => finding.AppliesTo(leg)));
     }
 
-    private DiagnosisResult BuildResult()
+    private DiagnosisResult BuildResult(List<EvidenceGap> gaps)
     {
         var incidents = LookupIncidents().Concat(Incidents.Of([plan], source.Range.Since)).OrderByDescending(i => i.To ?? DateTimeOffset.MaxValue).ToList();
         var nodes = plan.Routes.SelectMany(route => route.Nodes).Distinct().ToImmutableArray();
-        // A team (a namespace-scoped user) sees a route only if it has recorded attempts, and those may be on a missing node.
-        var needed = nodes.Union(lookups.SelectMany(lookup => lookup.Routes).SelectMany(route => route.Nodes))
-            .Union(source.Team is null ? [] : plan.Connection.Source.Instances.Select(client => client.Node).OfType<NodeName>());
-        ImmutableArray<UnresponsiveNode> missing =
-            [.. needed.Where(source.MissingNodes.ContainsKey).Order().Select(node => new UnresponsiveNode(node, source.MissingNodes[node]))];
+        var (missing, formerNodes) = MissingEvidence.Of(source, plan, lookups);
         var isGone = !plan.Connection.Source.Instances.Any(client => client.Period.IsOpen && !client.Addresses.IsEmpty);
         var (status, summary) = isGone ? SummarizeNoPod(incidents)
             : incidents is [{ To: null } first, ..] ? SummarizeFailing(first)
             : SummarizeNotFailing(incidents, missing);
         var mostRelevant = plan.Routes.SelectMany(route => route.Findings).Where(finding => finding.Leg is not null).MaxBy(finding => finding.Period.To)?.Leg
             ?? plan.Routes.SelectMany(route => route.Legs).MaxBy(leg => leg.Period.To);
-        var notes = plan.Notes.Union(Notes(status)).Union(source.Gaps);
-        return new DiagnosisResult(status, summary, source.Range.Since, source.EndTime, [.. incidents], [.. notes], missing)
+        var result = new DiagnosisResult(status, summary, source.Range.Since, source.EndTime, [.. incidents], [], missing)
         {
             SummaryCoversFirstIncident = status is DiagnosisStatus.Fails or DiagnosisStatus.Partly && incidents.Count > 0,
             Trace = (mostRelevant?.Packet, nodes),
         };
+        var lastAttempt = _activeRoutes.SelectMany(route => route.Attempts).Max(p => (DateTimeOffset?)p.Attempt.Time);
+        return EvidenceGap.AddTo(result,
+            [.. plan.Notes.Select(EvidenceGap.Parse), .. gaps, .. formerNodes, .. Notes(status).Concat(source.Gaps).Select(EvidenceGap.Parse)], lastAttempt);
     }
 
     private IEnumerable<Incident> LookupIncidents()

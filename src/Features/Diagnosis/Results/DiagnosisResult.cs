@@ -8,7 +8,7 @@ namespace Fabric.Diagnosis;
 /// <summary>The result of <c>fabric why</c>, which the web UI shows too.</summary>
 /// <param name="Status">Whether the connections work at the end of the time range.</param>
 /// <param name="Summary">The result in one line.</param>
-/// <param name="Incidents">Ongoing incidents first. The rest are ordered newest first for a single connection, and largest first otherwise.</param>
+/// <param name="Incidents">Ongoing incidents first. A single connection's are ordered newest first, and a survey's by what worked until recently.</param>
 /// <param name="Notes">Caveats about the result's completeness.</param>
 /// <param name="Missing">The nodes whose evidence was needed but unavailable.</param>
 public sealed record DiagnosisResult(DiagnosisStatus Status, string Summary, DateTimeOffset Since, DateTimeOffset Until, ImmutableArray<Incident> Incidents,
@@ -20,10 +20,21 @@ public sealed record DiagnosisResult(DiagnosisStatus Status, string Summary, Dat
     [JsonIgnore]
     public string StatusSymbol => IsFailing ? "✗" : Status == DiagnosisStatus.Works ? "✓" : "?";
 
-    /// <summary>The missing nodes and the notes, a sentence each.</summary>
+    /// <summary>In a survey, a line for each kind of failure that a healthy cluster has too. These don't count for the status.</summary>
+    public ImmutableArray<FoldedFailures> Folded { get; init; } = [];
+
+    /// <summary>The incidents that <see cref="Folded"/> does not cover.</summary>
+    [JsonIgnore]
+    public ImmutableArray<Incident> ProminentIncidents => Incidents.RemoveAll(incident => incident.FoldedAs is not null);
+
+    /// <summary>Those of the notes that can't change the answer.</summary>
+    [JsonIgnore]
+    public ImmutableArray<string> MinorNotes { get; init; } = [];
+
+    /// <summary>The missing nodes and the notes that could change the answer, a sentence each.</summary>
     [JsonIgnore]
     public IEnumerable<string> Caveats => Missing.GroupBy(node => node.Error, node => node.Node.Value)
-        .Select(nodes => $"The evidence of {DiagnosisText.List(nodes)} is missing: {nodes.Key}").Concat(Notes);
+        .Select(nodes => $"The evidence of {DiagnosisText.List(nodes)} is missing: {nodes.Key}").Concat(Notes.Except(MinorNotes));
 
     /// <summary>Whether <see cref="Summary"/> already gives the first incident's time and reason.</summary>
     [JsonIgnore]
@@ -43,13 +54,31 @@ public sealed record DiagnosisResult(DiagnosisStatus Status, string Summary, Dat
 public sealed record Incident(Cause Cause, string Reason, DateTimeOffset? From, DateTimeOffset? To, long Attempts, ImmutableArray<string> Connections,
     ImmutableArray<ObjectChange> Changes, ImmutableArray<string> Evidence, Remedy? Remedy)
 {
+    private const int MaxConnections = 5;
+
     /// <summary>Whether it affected the DNS lookup rather than the connection itself.</summary>
     [JsonPropertyName("isOfLookup")]
     public bool IsDnsFailure { get; init; }
 
+    /// <summary>Set if a line of <see cref="DiagnosisResult.Folded"/> covers it.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public NoiseKind? FoldedAs { get; init; }
+
+    /// <summary>In a survey, when one of its connections last succeeded before its end; null if none did.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public DateTimeOffset? LastSuccess { get; init; }
+
+    [JsonIgnore]
+    public DateTimeOffset? LastFailure { get; init; }
+
     /// <summary>Whether clients tried meanwhile, even if <see cref="Attempts"/> can't count them.</summary>
     [JsonIgnore]
     public bool HadAttempts { get; init; }
+
+    /// <summary>A few of the connections, and the number of the others.</summary>
+    [JsonIgnore]
+    public ImmutableArray<string> FirstConnections => Connections.Length <= MaxConnections ? Connections
+        : [.. Connections[..(MaxConnections - 1)], $"… and {Connections.Length - MaxConnections + 1} more connections"];
 
     [JsonIgnore]
     public string PeriodText => (From, To) switch

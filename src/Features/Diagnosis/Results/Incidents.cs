@@ -6,16 +6,18 @@ namespace Fabric.Diagnosis;
 /// <remarks>A route is one client's connections to the destination. It has a leg for each target pod or endpoint.</remarks>
 internal static class Incidents
 {
-    public static List<Incident> Of(IEnumerable<RoutePlan> plans, DateTimeOffset since)
-    {
-        var all = from plan in plans from route in plan.Routes from finding in route.Findings select new RouteFinding(plan, route, finding);
-        return
-        [
-            .. all.GroupBy(part => (part.Finding.Cause, part.Finding.Reason)).SelectMany(GroupOverlapping)
-                .Where(IsReportable).Select(parts => Merge(parts, since))
-                .OrderByDescending(incident => (incident.To ?? DateTimeOffset.MaxValue, incident.Attempts)),
-        ];
-    }
+    public static List<Incident> Of(IEnumerable<RoutePlan> plans, DateTimeOffset since) =>
+    [
+        .. Group(FindingsOf(plans)).Select(parts => Merge(parts, since))
+            .OrderByDescending(incident => (incident.To ?? DateTimeOffset.MaxValue, incident.Attempts)),
+    ];
+
+    public static IEnumerable<RouteFinding> FindingsOf(IEnumerable<RoutePlan> plans) =>
+        from plan in plans from route in plan.Routes from finding in route.Findings select new RouteFinding(plan, route, finding);
+
+    /// <returns>The findings of each incident, oldest first.</returns>
+    public static IEnumerable<List<RouteFinding>> Group(IEnumerable<RouteFinding> findings) =>
+        findings.GroupBy(part => (part.Finding.Cause, part.Finding.Reason)).SelectMany(GroupOverlapping).Where(IsReportable);
 
     private static IEnumerable<List<RouteFinding>> GroupOverlapping(IEnumerable<RouteFinding> parts)
     {
@@ -38,7 +40,7 @@ internal static class Incidents
         || part.Finding.Period.To - part.Finding.Period.From > Attempt.Tolerance && (part.Finding.Cause is not (Cause.NoPod or Cause.NoEndpoint)
             || part.Route.Legs.Exists(leg => leg.Period.From < part.Finding.Period.From)));
 
-    private static Incident Merge(List<RouteFinding> parts, DateTimeOffset since)
+    public static Incident Merge(List<RouteFinding> parts, DateTimeOffset since)
     {
         var period = new Period(parts[0].Finding.Period.From, parts.Max(part => part.Finding.Period.To));
         var latest = parts.MaxBy(part => (part.Finding.Period.To, part.Finding.Failures.Count))!;
@@ -46,12 +48,17 @@ internal static class Incidents
         var attempts = parts.GroupBy(part => (part.Route.Source, part.Route.Protocol, part.Finding.Leg?.Address, part.Finding.Leg?.Port),
                 part => part.Finding.Failures)
             .Sum(group => group.SelectMany(failures => failures).GroupBy(a => a.Node).Select(Attempt.CountDistinct).DefaultIfEmpty().Max());
-        string?[] evidence = [parts[0].Finding.Origin, .. latest.Finding.Evidence, DescribeScope(parts, period), DescribeCounts(parts, period, attempts)];
+        string?[] evidence =
+        [
+            parts[0].Finding.Origin, .. latest.Finding.Evidence, DescribeScope(parts, period),
+            DescribeCounts(parts, period, attempts),
+        ];
         return new Incident(latest.Finding.Cause, latest.Finding.Reason, period.From < since ? null : period.From, period.IsOpen ? null : period.To, attempts,
             [.. parts.Select(p => $"{p.Plan.Connection.Source.Name} → {p.Plan.Connection.Target.Name} ({p.Route.PortName})").Distinct()],
             parts[0].Finding.Changes, [.. evidence.OfType<string>()], period.IsOpen ? latest.Finding.Remedy : null)
         {
             HadAttempts = attempts > 0 || LiesBetweenFailures(parts, period),
+            LastFailure = parts.SelectMany(part => part.Finding.Failures).Max(failure => (DateTimeOffset?)failure.Time),
         };
     }
 
@@ -109,6 +116,6 @@ internal static class Incidents
             + (successesBefore > 0 ? $" {DiagnosisText.Count(successesBefore, "attempt")} succeeded before." : "")
             + (successesDuring > 0 ? $" {DiagnosisText.Count(successesDuring, "attempt")} succeeded meanwhile." : "");
     }
-
-    private sealed record RouteFinding(RoutePlan Plan, ClientRoute Route, Finding Finding);
 }
+
+internal sealed record RouteFinding(RoutePlan Plan, ClientRoute Route, Finding Finding);

@@ -100,35 +100,37 @@ internal sealed class FailureSurvey(EvidenceSource source, string scope, Func<At
         var failed = Deduplicate([.. Attempt.Extract(records, source.Range)]).Where(filter).ToList();
         var notes = records.SelectMany(node => node.Value.Gaps, (node, gap) => (node.Key.Value, gap)).GroupBy(p => p.gap, p => p.Value)
             .Select(group => $"{(group.Count() == 1 ? "Node" : "Each of the nodes")} {DiagnosisText.List(group)}: {group.Key}.").ToList();
-        var candidates = Deduplicate([.. failed.Where(attempt => attempt.Flow.Lookup is null), .. await FindAtRiskAsync(nodes, records, notes)])
-            .GroupBy(a => (a.Flow.Source.WorkloadName, a.Flow.Source.Address.IsV6,
-                Target: a.Flow.Service?.Name ?? $"{a.Flow.RequestedAddress}", a.Protocol, a.RequestedPort))
-            .OrderByDescending(group => group.Where(attempt => !attempt.IsSuccess).Sum(attempt => attempt.Count)).ToList();
-        if (candidates.Count > MaxConnections)
-        {
-            notes.Add($"Of {candidates.Count} connections, only the {MaxConnections} with the most failed attempts were diagnosed: "
-                + "fabric observe --failed lists all failures.");
-        }
-        var plans = new List<RoutePlan>();
-        foreach (var group in candidates.Take(MaxConnections))
-            plans.Add(await new RoutePlanner(source, MaxSamples).PlanAsync(await ConnectionOfAsync([.. group])));
-        if (plans.Count > 0)
-            notes.AddRange(await Investigation.RunAsync(source, plans));
-        foreach (var route in plans.SelectMany(plan => plan.Routes))
+        var history = await ClientHistory.ReadAsync(source, failed);
+        var connections = SurveyedConnection.Group(
+            Deduplicate([.. failed.Where(attempt => attempt.Flow.Lookup is null), .. await FindAtRiskAsync(nodes, records, notes)]), history);
+        new NoiseDetector(history, source.EndTime).Classify(connections);
+        var ranking = new SurveyRanking(source.Range, source.EndTime, history);
+        var candidates = ranking.Prioritize(connections);
+        var diagnosed = new OrderedDictionary<RoutePlan, SurveyedConnection>(ReferenceEqualityComparer.Instance);
+        foreach (var connection in candidates.Take(MaxConnections))
+            diagnosed.Add(await new RoutePlanner(source, MaxSamples).PlanAsync(await ConnectionOfAsync(connection.Attempts)), connection);
+        var gaps = diagnosed.Count > 0 ? await Investigation.RunAsync(source, [.. diagnosed.Keys]) : [];
+        foreach (var route in diagnosed.Keys.SelectMany(plan => plan.Routes))
             EndAbandonedAddresses(route);
-        ImmutableArray<Incident> incidents =
+
+        var (incidents, folded) = ranking.Rank(diagnosed, connections, failed);
+        var unfolded = candidates.FindAll(connection => !folded.Any(line => line.Kind == connection.Noise));
+        var prominent = incidents.RemoveAll(incident => incident.FoldedAs is not null);
+        var (status, summary) = Summarize(prominent, isComplete: source.MissingNodes.Count == 0 && records.Values.All(node => node.HasRecords),
+            hasFailures: unfolded.Exists(connection => connection.Failures.Count > 0), hasNoise: !folded.IsEmpty);
+        ImmutableArray<string> truncation = candidates.Count <= MaxConnections ? [] :
         [
-            .. Incidents.Of(plans, source.Range.Since)
-            .Where(i => i.HadAttempts || i.Cause is Cause.Mtu or Cause.SwitchDown or Cause.ConntrackFull or Cause.NodeDown)
-                .Concat(DnsDiagnosis.ErrorIncidents(failed, [], source.EndTime)).OrderByDescending(incident => (incident.To is null, incident.Attempts)),
+            $"Of {candidates.Count} connections, only {MaxConnections} were diagnosed, first those that worked until recently: "
+            + "fabric observe --failed lists all failures.",
         ];
-        var (status, summary) = Summarize(
-            incidents, isComplete: source.MissingNodes.Count == 0 && records.Values.All(node => node.HasRecords), failed.Count > 0);
-        return new DiagnosisResult(status, summary, source.Range.Since, source.EndTime, incidents, [.. notes.Union(source.Gaps)],
+        var result = new DiagnosisResult(status, summary, source.Range.Since, source.EndTime, incidents, truncation,
             [.. source.MissingNodes.OrderBy(node => node.Key).Select(node => new UnresponsiveNode(node.Key, node.Value))])
         {
-            SummaryCoversFirstIncident = incidents is [{ To: null }, .. var others] && others.All(other => other.To is not null),
+            SummaryCoversFirstIncident = prominent is [{ To: null }, .. var others] && others.All(other => other.To is not null),
+            Folded = folded,
+            MinorNotes = candidates.Skip(MaxConnections).Intersect(unfolded).Any() ? [] : truncation,
         };
+        return EvidenceGap.AddTo(result, [.. notes.Select(EvidenceGap.Parse), .. gaps, .. source.Gaps.Select(EvidenceGap.Parse)]);
     }
 
     /// <summary>Ends each finding about a removed pod's address when the client stops using it. The address itself never works again.</summary>
@@ -166,19 +168,21 @@ internal sealed class FailureSurvey(EvidenceSource source, string scope, Func<At
             last.RequestedPort == 0 ? null : last.RequestedPort);
     }
 
-    private (DiagnosisStatus, string) Summarize(ImmutableArray<Incident> incidents, bool isComplete, bool hasFailures)
+    private (DiagnosisStatus, string) Summarize(ImmutableArray<Incident> incidents, bool isComplete, bool hasFailures, bool hasNoise)
     {
         var since = $"since {DiagnosisText.Time(source.Range.Since)}";
         var healthy = isComplete ? DiagnosisStatus.Allowed : DiagnosisStatus.Unknown;
         return incidents.Where(incident => incident.To is null).ToList() switch
         {
             [var only] => (DiagnosisStatus.Fails, $"Connections {scope} fail {only.PeriodText}: {only.Reason}."),
-            [var worst, ..] all =>
-                (DiagnosisStatus.Fails, $"Connections {scope} fail for {all.Count} reasons. The one with the most failed attempts: {worst.Reason}."),
+            [{ LastSuccess: { } worked } first, ..] all => (DiagnosisStatus.Fails,
+                $"Connections {scope} fail for {all.Count} reasons. The first affects one that worked at {DiagnosisText.Time(worked)}: {first.Reason}."),
+            [var first, ..] all => (DiagnosisStatus.Fails, $"Connections {scope} fail for {all.Count} reasons. The first: {first.Reason}."),
             _ when !incidents.IsEmpty =>
                 (healthy, $"No connection {scope} is known to fail now, after {DiagnosisText.Count(incidents.Length, "incident")} {since}."),
             _ when hasFailures =>
                 (DiagnosisStatus.Unknown, $"Attempts {scope} have failed {since}, and their cause is not known: fabric observe --failed lists them."),
+            _ when hasNoise => (healthy, $"No application's connection {scope} is known to have failed {since}."),
             _ => (healthy, $"No failed connection {scope} was recorded {since}{(isComplete ? "" : ", but records are missing")}."),
         };
     }

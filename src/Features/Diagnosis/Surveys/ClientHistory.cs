@@ -1,0 +1,78 @@
+using System.Collections.Immutable;
+using Fabric.FlowRecords;
+using Fabric.Messages;
+using Fabric.Policy;
+
+namespace Fabric.Diagnosis;
+
+/// <summary>The successful connections of the workloads that had failures, and the pods at both ends. It shows what worked before.</summary>
+internal sealed class ClientHistory
+{
+    /// <summary>With more namespaces, all pods are read, to keep the request short.</summary>
+    private const int MaxNamespaces = 20;
+
+    private readonly ILookup<IpAddress, ConnectionEnd> _pods;
+    private readonly ILookup<string, Attempt> _byClient;
+    private readonly ILookup<(string Client, bool IsV6, byte Protocol, string Destination, ushort Port), Attempt> _byDestination;
+
+    public ClientHistory(IEnumerable<ConnectionEnd> pods, IReadOnlyCollection<Attempt> successes)
+    {
+        _pods = pods.SelectMany(pod => pod.Addresses, (pod, address) => (pod, address)).ToLookup(p => p.address, p => p.pod);
+        _byClient = successes.ToLookup(success => success.Flow.Source.WorkloadName);
+        _byDestination = successes.GroupBy(success => success.Flow).SelectMany(flow => KeysOf(flow.Key), (flow, key) => (flow, key))
+            .SelectMany(p => p.flow, (p, success) => (p.key, success)).ToLookup(p => p.key, p => p.success);
+    }
+
+    /// <summary>Reads the records of all pods of the failing workloads, because the pod that worked may have been replaced.</summary>
+    public static async Task<ClientHistory> ReadAsync(EvidenceSource source, List<Attempt> failures)
+    {
+        if (failures.Count == 0)
+            return new ClientHistory([], []);
+        var flows = failures.Select(failure => (failure.Node, failure.Flow)).Distinct().ToList();
+        var namespaces = flows.SelectMany(p => new[] { p.Flow.Source.Namespace, p.Flow.Target.Namespace }).OfType<string>().Distinct()
+            .Order(StringComparer.Ordinal).ToImmutableArray();
+        var pods = namespaces.IsEmpty ? [] : (await new NameResolver(source).ListPodsAsync(namespaces.Length > MaxNamespaces ? [] : namespaces)).ToList();
+        var workloads = flows.Select(p => Workloads.FromPodName($"{p.Flow.Source}")).ToHashSet();
+        var clients = pods.Where(pod => pod.Node is not null && workloads.Contains(Workloads.FromPodName($"{pod}")))
+            .SelectMany(pod => pod.Addresses, (pod, address) => (Node: pod.Node!.Value, Address: address))
+            .Concat(flows.Select(p => (p.Node, p.Flow.Source.Address))).ToLookup(p => p.Node, p => p.Address);
+        var records = await source.QueryAsync(
+            clients.Select(node => node.Key), EvidenceRoutes.Attempts, node => RoutePlanner.QueryFor(source.Range, clients[node]));
+        // Nodes also send the minutes before the range, in which a short range has its last success.
+        var range = source.Range with { Since = source.Range.Since - OutcomeFindings.MaxGap };
+        return new ClientHistory(pods, [.. Attempt.Extract(records, range).Where(attempt => attempt.IsSuccess)]);
+    }
+
+    /// <summary>A workload's successes with any destination.</summary>
+    public IEnumerable<Attempt> SuccessesOf(TrafficEnd client) => _byClient[client.WorkloadName];
+
+    /// <summary>The successes of the same workload with the same destination, port and IP family, oldest first.</summary>
+    public List<Attempt> SuccessesLike(IEnumerable<Attempt> attempts) =>
+    [
+        .. attempts.Select(attempt => attempt.Flow).Distinct().SelectMany(KeysOf).Distinct().SelectMany(key => _byDestination[key])
+            .Distinct().OrderBy(success => success.Time),
+    ];
+
+    /// <summary>When the client's workload last connected to the name that it failed to look up; null if it never did.</summary>
+    public DateTimeOffset? LastUseOfName(TrafficFlow lookup) => SuccessesOf(lookup.Source)
+        .Where(success => success.Flow.Target.Domains.Contains(lookup.Lookup!.Name)
+            || success.Flow.Service?.Name?.Split('/') is [var ns, var name] && lookup.Lookup.Name.StartsWith($"{name}.{ns}.", StringComparison.Ordinal))
+        .Max(success => (DateTimeOffset?)success.Time);
+
+    /// <returns>Null if no known pod had the address then.</returns>
+    public ConnectionEnd? PodAt(IpAddress address, DateTimeOffset time) => _pods[address].LastOrDefault(pod => pod.Period.Contains(time, Attempt.Tolerance));
+
+    /// <summary>Every name of a flow's destination. A failed attempt may lack some: it reached no endpoint, or its record has no Service.</summary>
+    private static IEnumerable<(string, bool, byte, string, ushort)> KeysOf(TrafficFlow flow)
+    {
+        var requestedPort = flow.Service?.Port ?? flow.Port;
+        (string? Name, ushort Port)[] destinations =
+        [
+            ($"{flow.RequestedAddress}", requestedPort), ($"{flow.Target.Address}", flow.Port),
+            (flow.Service?.Name is { } service ? $"Service {service}" : null, requestedPort),
+            (flow.Target.Pod is null ? null : flow.Target.WorkloadName, flow.Port), .. flow.Target.QueriedNames.Select(name => ((string?)name, requestedPort)),
+        ];
+        return destinations.Where(destination => destination.Name is not null).Distinct()
+            .Select(destination => (flow.Source.WorkloadName, flow.Source.Address.IsV6, flow.Protocol, destination.Name!, destination.Port));
+    }
+}
