@@ -50,8 +50,17 @@ internal static class IpHistoryQuery
         return [.. owners.Where(owner => owner.Prefix.Contains(address)).Select(owner => owner.Node)];
     }
 
-    private static IpHistoryResult Merge(IpAddress address, IpHistoryResult[] parts) =>
-        new(address, [.. parts.SelectMany(part => part.Allocations).OrderBy(period => period.From ?? period.To)], parts[^1].AsOf);
+    private static IpHistoryResult Merge(IpAddress address, IpHistoryResult[] parts)
+    {
+        var periods = parts.SelectMany(part => part.Allocations).OrderBy(period => period.From ?? period.To).ToList();
+        return new IpHistoryResult(address, [.. periods.Select(period => EndAtSuccessor(period, periods))], parts[^1].AsOf);
+    }
+
+    /// <summary>Ends an allocation when another node assigns the address. A node that is switched off never records the release.</summary>
+    private static AddressAllocationPeriod EndAtSuccessor(AddressAllocationPeriod period, List<AddressAllocationPeriod> all) =>
+        period.To is null && all.Find(next => next.Pool == period.Pool && next.Node != period.Node && next.From > period.From) is { } successor
+            ? period with { To = successor.From, ReleaseReason = $"the address moved to {successor.Node}; {period.Node} recorded no release" }
+            : period;
 
     /// <param name="end">When the journal ended, which also ends the allocations of its remaining pods; null for the node's current journal.</param>
     private static async Task<IpHistoryResult> ReadAsync(IpAddress address, string path, DateTimeOffset? end, CancellationToken cancellationToken)

@@ -50,14 +50,15 @@ internal sealed class WrittenNode : IAsyncDisposable
         return node;
     }
 
+    /// <param name="fixedAddress">Null for the next address of the pod CIDR.</param>
     /// <returns>The event that caused the flow changes.</returns>
-    public async Task<Causation> AttachAsync(string pod)
+    public async Task<Causation> AttachAsync(string pod, IpAddress? fixedAddress = null)
     {
         var port = new OfPort(++_lastPort);
         var id = AttachmentId.Parse($"{Number:x4}{port.Value:x8}/eth0");
         var (pool, bridge) = (AddressPool.Id("pods", isV6: false), Bridge.Id("br-fabric"));
         var names = pod.Split('/', 2);
-        var address = PodCidr.At(port.Value);
+        var address = fixedAddress ?? PodCidr.At(port.Value);
         await HappenAsync(Port.Id(id), new PortEvent.AttachmentRequested(id, new NetworkName("pods"), "d1", new SandboxRef("/run/netns/x", 4, port.Value),
             new InterfaceName($"fab{port.Value:x8}"), MacAddress.LocallyAdministered(port.Value), 1450, new PodRef(names[0], names[1], "uid"), bridge, [pool],
             [], null, [], [], 1, "boot"));

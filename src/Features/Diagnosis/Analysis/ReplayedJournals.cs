@@ -28,16 +28,19 @@ internal sealed class ReplayedJournals(EvidenceSource source) : IAsyncDisposable
         return added.Count > 0;
     }
 
-    /// <summary>Replays the journals, restarting wherever a node switches to its next journal.</summary>
+    /// <summary>Replays the journals, restarting wherever a node switches to its next journal, or is given up.</summary>
     /// <returns>For each packet its results, oldest first.</returns>
     public async Task<Dictionary<PacketQuery, List<ReplayedOutcome>>> ReplayAsync(IReadOnlyCollection<PacketQuery> packets)
     {
         var results = new Dictionary<PacketQuery, List<ReplayedOutcome>>();
-        var starts = _nodes.Values.SelectMany(journals => journals, (_, journal) => journal.From).Distinct().Order().ToList();
+        var givenUp = Nodes.Select(source.GivenUpAt).OfType<DateTimeOffset>().Where(time => time > source.Range.Since && time < source.EndTime);
+        var starts = _nodes.Values.SelectMany(journals => journals, (_, journal) => journal.From).Union(givenUp).Order().ToList();
         foreach (var (index, start) in starts.Index())
         {
             var (since, until) = (index == 0 ? source.Range.Since : start, index + 1 < starts.Count ? starts[index + 1] : source.Range.Until);
-            foreach (var (packet, part) in await RuleReplay.RunAsync(HistoriesAt(start).Values, packets, since, until, source.Cancellation))
+            // The last state of a dead node has pods whose addresses other nodes' pods may have by now.
+            var histories = HistoriesAt(start).Where(node => !(source.GivenUpAt(node.Key) <= since)).Select(node => node.Value);
+            foreach (var (packet, part) in await RuleReplay.RunAsync(histories, packets, since, until, source.Cancellation))
                 results[packet] = [.. results.GetValueOrDefault(packet, []), part[0] with { From = start }, .. part[1..]];
         }
 

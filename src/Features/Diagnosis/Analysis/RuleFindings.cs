@@ -57,7 +57,11 @@ internal sealed class RuleFindings(EvidenceSource source, IReadOnlyDictionary<Pa
                 leg.IsFullyTraced = exchange.NotSentReason is null && exchange.Packet!.Outcome is not (PacketOutcome.SentToPeer or PacketOutcome.Unknown);
                 var isCrossNetwork = exchange.NotSentReason is not null && route.Client.Network != leg.Target.Network && leg.Nodes.All(journals.Nodes.Contains);
                 if (isCrossNetwork || exchange.Fault is not (null or PacketOutcome.Unknown))
-                    Add(route.Findings, await DescribeAsync(route, leg, period, result, findsCause));
+                {
+                    var finding = await DescribeAsync(route, leg, period, result, findsCause);
+                    if (!IsAfterClientDeletion(route, finding, result))
+                        Add(route.Findings, finding);
+                }
             }
         }
     }
@@ -89,6 +93,19 @@ internal sealed class RuleFindings(EvidenceSource source, IReadOnlyDictionary<Pa
             start = earlier.Period.From;
         }
         findings.Add(finding);
+    }
+
+    /// <summary>
+    /// Whether a denial only shows that Kubernetes has deleted the client. Policies then stop selecting its address although no object was edited, while
+    /// the journal of a node that is switched off still has the pod.
+    /// </summary>
+    private bool IsAfterClientDeletion(ClientRoute route, Finding finding, ReplayedOutcome result)
+    {
+        var from = finding.Period.From;
+        var isDeselected = finding.Changes.IsEmpty && result is { Flip.Before.IsAnswered: true } && result.From == from
+            && result.Exchange.Fault is PacketOutcome.Dropped { PolicyVerdict.Direction: PolicyDirection.Ingress };
+        var isLost = !route.Client.Period.IsOpen || route.Client.Node is { } node && source.EvidenceEndOf(node) < from;
+        return isDeselected && isLost && route.Client.Pod is not null && !route.Attempts.Exists(p => p.Attempt.Time > from);
     }
 
     private static NodeName[] PathOf(ClientRoute route, Leg leg, Exchange? exchange)

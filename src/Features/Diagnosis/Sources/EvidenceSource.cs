@@ -102,6 +102,14 @@ internal abstract class EvidenceSource(ImmutableArray<KnownNode> nodes, Evidence
     /// <summary>When a dead node's evidence ends; null for other nodes.</summary>
     public DateTimeOffset? EvidenceEndOf(NodeName node) => _evidenceEnds.TryGetValue(node, out var end) ? end : null;
 
+    /// <summary>The prefixes that are no longer routed to a node.</summary>
+    public IEnumerable<PrefixOwner> WithdrawalsFrom(NodeName node) => _prefixes.Where(owner => owner.Node == node && owner.Until is not null);
+
+    /// <summary>When the cluster first freed addresses of a dead node, by deleting it or because of the out-of-service taint; null if it has not.</summary>
+    public DateTimeOffset? GivenUpAt(NodeName node) => EvidenceEndOf(node) is not { } end ? null
+        : WithdrawalsFrom(node).Select(owner => owner.Until).Concat(nodes.Where(known => known.Name == node).Select(known => known.LeftAt))
+            .Where(time => time >= end).Min();
+
     /// <summary>The nodes that have had pods whose names begin with a prefix; null if there is no index, so that all nodes must be queried.</summary>
     public async Task<ImmutableArray<NodeName>?> FindPodsAsync(string ns, string prefix) =>
         IsHidden(ns) ? [.. _team!.Contacts.Nodes] : await SearchIndexAsync(ns, prefix);
@@ -129,7 +137,7 @@ internal abstract class EvidenceSource(ImmutableArray<KnownNode> nodes, Evidence
     /// <returns>Null if the node does not answer.</returns>
     public Task<T?> QueryAsync<T>(NodeName node, EvidenceRoute<T> route, EvidenceQuery query)
         where T : class => GetCachedAsync(node, $"{route.Path}?{query.ToQueryString()}",
-            async () => _team is null ? await ReadAsync(node, route, query) : _team.Filter(await ReadAsync(node, route, query), query));
+            async () => _team is null ? await ReadWithLostPodsAsync(node, route, query) : _team.Filter(await ReadWithLostPodsAsync(node, route, query), query));
 
     /// <summary>Queries several nodes, and omits those that don't respond.</summary>
     public async Task<Dictionary<NodeName, T>> QueryAsync<T>(IEnumerable<NodeName> nodeNames, EvidenceRoute<T> route, Func<NodeName, EvidenceQuery> query)
@@ -187,6 +195,12 @@ internal abstract class EvidenceSource(ImmutableArray<KnownNode> nodes, Evidence
         _evidenceEnds[node] = end;
         if (isMember)
             _missing.TryAdd(node, $"its agent does not answer, so there is no data after {DiagnosisText.Time(end)}");
+    }
+
+    private async Task<T> ReadWithLostPodsAsync<T>(NodeName node, EvidenceRoute<T> route, EvidenceQuery query)
+    {
+        var result = await ReadAsync(node, route, query);
+        return EvidenceEndOf(node) is { } end ? await new LostPods(this, node, end).EndInAsync(result) : result;
     }
 
     private async Task<IEnumerable<NodeName>> NodesOfAsync(string ns)
