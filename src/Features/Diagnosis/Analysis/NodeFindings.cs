@@ -33,8 +33,8 @@ internal sealed class NodeFindings(EvidenceSource source, IReadOnlyDictionary<No
 
     private static Finding DescribeNodeFault(NodeName node, NodeFault fault) => fault.Kind == FaultKind.Conntrack
         ? Create(Cause.ConntrackFull, $"the conntrack table of {node} is full", fault, new Remedy($"Raise the limit on {node}:", fault.Command))
-        : Create(Cause.SwitchDown, $"Open vSwitch is down on {node}", fault, new Remedy("Restart Open vSwitch. If it runs in a pod, inspect it:",
-            $"kubectl describe pods -n fabric-system --field-selector {DiagnosisText.ShellQuote($"spec.nodeName={node}")}"));
+        : Create(Cause.SwitchDown, $"Open vSwitch is down on {node}", fault, new Remedy("Restart Open vSwitch. If it runs in a pod, see its status:",
+            $"kubectl get pods -n fabric-system --field-selector {DiagnosisText.ShellQuote($"spec.nodeName={node}")}"));
 
     private static Finding Create(Cause cause, string reason, NodeFault fault, Remedy remedy) =>
         new(cause, reason, fault.Period) { Evidence = [$"{fault.Detail}."], Remedy = remedy };

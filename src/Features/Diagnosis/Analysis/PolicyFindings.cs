@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using Fabric.CommandLine;
 using Fabric.History;
 using Fabric.Kubernetes.Pods;
 using Fabric.Messages;
@@ -8,9 +7,8 @@ using Fabric.Policy;
 namespace Fabric.Diagnosis;
 
 /// <summary>Describes a denial by the change that led to it, and by the rules that nearly allow the connection.</summary>
-/// <param name="team">The scope of a team (a namespace-scoped user); null if the labels of all pods may be shown.</param>
 /// <remarks>A route is one client's connections to the destination. It has a leg for each target pod or endpoint.</remarks>
-internal sealed class PolicyFindings(IReadOnlyDictionary<NodeName, NodeEvidence> evidence, TeamScope? team)
+internal sealed class PolicyFindings(EvidenceSource source, IReadOnlyDictionary<NodeName, NodeEvidence> evidence)
 {
     /// <param name="chain">The events that led to the dropping flow.</param>
     /// <param name="targetDenial">The denial that would also apply at the target, if the source's policies dropped the packet first.</param>
@@ -20,7 +18,8 @@ internal sealed class PolicyFindings(IReadOnlyDictionary<NodeName, NodeEvidence>
         var isIngress = verdict.Direction == PolicyDirection.Ingress;
         var peerEnd = isIngress ? route.Client : leg?.Target;
         var isMasqueraded = isIngress && verdict.Connection.Source != route.Source;
-        var peer = isMasqueraded ? null : LabelsOf(peerEnd?.Node, peerEnd?.Pod);
+        var clientHost = source.OwnerOf(route.Source) is { } owner && owner.HasAddress(route.Source) ? owner.Name : (NodeName?)null;
+        var peer = isMasqueraded || isIngress && clientHost is not null ? null : LabelsOf(peerEnd?.Node, peerEnd?.Pod);
         var reason = verdict switch
         {
             { Outcome: PolicyOutcome.Denied } => $"{verdict.Rule} denies it",
@@ -38,7 +37,7 @@ internal sealed class PolicyFindings(IReadOnlyDictionary<NodeName, NodeEvidence>
             peer is not null && period.IsOpen && verdict.NearMisses.Any(rule => !rule.IsPortMismatch)
                 ? $"{peerEnd} has the labels {Format(peer.Labels)}."
                 : null,
-            leg is not null && leg.Port != route.Port && verdict.NearMisses.Any(HasServicePort)
+            leg is not null && leg.Port != route.Port && PolicyRemedies.RuleWithServicePort(route, verdict) is not null
                 ? $"Policies see the endpoint's port {leg.Port}, and not the Service's port {route.Port}."
                 : null,
             leg is { Target.Pod: null } && !route.Frontends.IsEmpty ? $"Policies see the endpoint's address {leg.Address}, and not the Service's." : null,
@@ -49,10 +48,8 @@ internal sealed class PolicyFindings(IReadOnlyDictionary<NodeName, NodeEvidence>
         {
             Changes = ChangesOf(route, leg, period, verdict, chain),
             Evidence = [.. facts.OfType<string>()],
-            Remedy = new PolicyRemedies(VisibleLabelsOf).Suggest(route, leg, dropped, targetDenial),
+            Remedy = new PolicyRemedies(VisibleLabelsOf).Suggest(route, leg, dropped, targetDenial, clientHost),
         };
-
-        bool HasServicePort(NearMiss miss) => miss.IsPortMismatch && miss.Rule.Ports?.Any(ports => ports.Contains((byte)route.Protocol, route.Port)) == true;
     }
 
     /// <summary>The last change of each policy that determines the verdict.</summary>
@@ -82,7 +79,7 @@ internal sealed class PolicyFindings(IReadOnlyDictionary<NodeName, NodeEvidence>
     }
 
     private PodInfo? VisibleLabelsOf(NodeName? node, string? pod) =>
-        pod is not null && team?.Owns(pod) == false ? PolicyRemedy.AnyPodOf(pod.Split('/')[0]) : LabelsOf(node, pod);
+        pod is not null && source.Team?.Owns(pod) == false ? PolicyRemedy.AnyPodOf(pod.Split('/')[0]) : LabelsOf(node, pod);
 
     private PodInfo? LabelsOf(NodeName? node, string? pod) =>
         node is { } name && evidence.GetValueOrDefault(name)?.FindPod(pod) is { } found

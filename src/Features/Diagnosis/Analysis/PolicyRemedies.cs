@@ -2,6 +2,7 @@ using Fabric.History;
 using Fabric.Kubernetes.Pods;
 using Fabric.Messages;
 using Fabric.Policy;
+using Fabric.Services;
 
 namespace Fabric.Diagnosis;
 
@@ -12,29 +13,61 @@ internal sealed class PolicyRemedies(Func<NodeName?, string?, PodInfo?> labelsOf
 {
     private const int MaxNameLength = 200;
 
+    /// <summary>A rule that would allow the connection if policies saw the Service's port; null if there is none.</summary>
+    public static PolicyRule? RuleWithServicePort(ClientRoute route, PolicyVerdict verdict) => verdict.NearMisses
+        .FirstOrDefault(miss => miss.IsPortMismatch && miss.Rule.Ports?.Any(ports => ports.Contains((byte)route.Protocol, route.Port)) == true)?.Rule;
+
     /// <param name="leg">Null if the connection was denied before it had an endpoint.</param>
     /// <param name="targetDenial">The denial that would also apply at the target, if the source's policies dropped the packet first.</param>
-    public Remedy Suggest(ClientRoute route, Leg? leg, PacketOutcome.Dropped dropped, PolicyVerdict? targetDenial)
+    /// <param name="clientHost">The node on whose host network the client runs; null for other clients.</param>
+    public Remedy Suggest(ClientRoute route, Leg? leg, PacketOutcome.Dropped dropped, PolicyVerdict? targetDenial, NodeName? clientHost)
     {
         var verdict = dropped.PolicyVerdict!;
-        if (verdict.Direction == PolicyDirection.Ingress && verdict.Connection.Source != route.Source)
-            return ForMasqueraded(route);
+        if (verdict.Direction == PolicyDirection.Ingress && (clientHost is not null || verdict.Connection.Source != route.Source))
+            return ForNodeAddress(route, verdict, labelsOf(dropped.Node.Name, verdict.Pod.Key), clientHost);
         var first = StepFor(route, leg, dropped);
         if (targetDenial is null || leg is null)
             return Combine([first]);
         return Combine([first, StepFor(targetDenial, labelsOf(leg.Target.Node, targetDenial.Pod.Key), route.Client, isPodPeer: true)]);
     }
 
-    /// <summary>Suggests how to avoid masquerading, because a rule for the node's address would admit every client.</summary>
-    private static Remedy ForMasqueraded(ClientRoute route)
+    /// <summary>The remedy if policies see a node's address: the client is on the host network, or a node masquerades it.</summary>
+    private static Remedy ForNodeAddress(ClientRoute route, PolicyVerdict verdict, PodInfo? pod, NodeName? clientHost)
     {
+        if (RuleWithServicePort(route, verdict) is { Policy: { Kind: "NetworkPolicy" } policy } rule)
+        {
+            return new Remedy($"In {rule}, replace the Service's port {route.Port} with the target port {verdict.Connection.Port}:",
+                $"kubectl edit networkpolicy {DiagnosisText.KubectlArgs($"{policy.Namespace}/{policy.Name}")}");
+        }
+        if (clientHost is null && AvoidMasquerading(route) is { } remedy)
+            return remedy;
+        var address = verdict.Connection.Source;
+        var advice = $"allow {verdict.Connection.Service} from the node's address {address} in {verdict.Rule?.Policy.ToString() ?? "an ipBlock"}";
+        var warning = clientHost is { } node
+            ? $"no podSelector matches the host network. This rule allows all of {node} and the clients that it masquerades; other nodes need their own"
+            : $"this rule allows every client that is masqueraded as {address}";
+        return Combine([new Step(advice, pod is null ? null : ManifestOf(verdict, pod, null, clientHost?.Value ?? $"{address}"), Warning: warning)]);
+    }
+
+    /// <summary>Suggests how to avoid masquerading, because a rule for the node's address would admit every client.</summary>
+    /// <returns>Null if no setting keeps the client's address.</returns>
+    private static Remedy? AvoidMasquerading(ClientRoute route)
+    {
+        var usesClusterIp = route.FrontendPacket is null;
         if (route.Client.Pod is not null)
-            return new Remedy("Let the pod connect to the Service's name or ClusterIP, so that a rule can select it by its labels.");
-        const string Advice = "Set the Service's externalTrafficPolicy to Local, so that a rule can name the client";
-        return route.Service?.Versions[^1].Service is { } service
-            ? new Remedy($"{Advice}. Only nodes with an endpoint then accept external connections:",
-                ServiceFindings.PatchCommand(service.Key, """[{"op": "add", "path": "/spec/externalTrafficPolicy", "value": "Local"}]"""))
-            : new Remedy($"{Advice}.");
+        {
+            return new Remedy(usesClusterIp
+                ? "The Service proxy masquerades the pod, so no rule can select it by its labels. Check kube-proxy's masqueradeAll and clusterCIDR."
+                : "Let the pod connect to the Service's name or ClusterIP, so that a rule can select it by its labels.");
+        }
+        // The API server accepts externalTrafficPolicy only for a Service that external clients can reach, and it has no effect on the ClusterIP.
+        if (usesClusterIp || route.Service?.Versions[^1].Service is not { ExternalPolicy: TrafficPolicy.Cluster } service
+            || !service.Ports.Any(port => port.NodePort > 0) && service.Addresses.All(frontend => frontend.Kind == ServiceAddressKind.Cluster))
+            return null;
+        return new Remedy(
+            "Set the Service's externalTrafficPolicy to Local, so that a rule can name the client. "
+            + "Only nodes with an endpoint then accept external connections:",
+            ServiceFindings.PatchCommand(service.Key, """[{"op": "add", "path": "/spec/externalTrafficPolicy", "value": "Local"}]"""));
     }
 
     private static Remedy Combine(Step[] steps)

@@ -20,7 +20,7 @@ internal sealed class RuleFindings(EvidenceSource source, IReadOnlyDictionary<Pa
 
     private const string MaskedDenialNote = "It would have been denied before too, but the packets did not get that far.";
 
-    private readonly PolicyFindings _policies = new(evidence, source.Team);
+    private readonly PolicyFindings _policies = new(source, evidence);
     private readonly Dictionary<NodeName, NodeState> _finalStates = [];
 
     public async Task AddToAsync(ClientRoute route)
