@@ -32,6 +32,8 @@ internal static class Investigation
             outcomes.AddTo(route);
             await HostPortFindings.RefineAsync(source, route);
         }
+        foreach (var plan in plans)
+            await InheritedDenials.RefineAsync(source, plan);
         // A team (a namespace-scoped user) may see only its own routes.
         if (source is { Team: { } team, Contacts: { } contacts })
             plans.ForEach(new TeamRouteFilter(source, team, contacts).Apply);

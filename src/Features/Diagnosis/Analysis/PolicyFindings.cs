@@ -10,6 +10,14 @@ namespace Fabric.Diagnosis;
 /// <remarks>A route is one client's connections to the destination. It has a leg for each target pod or endpoint.</remarks>
 internal sealed class PolicyFindings(EvidenceSource source, IReadOnlyDictionary<NodeName, NodeEvidence> evidence)
 {
+    /// <summary>The pod with whose start a period begins; null if there is none.</summary>
+    public static ConnectionEnd? StartedPod(ClientRoute route, Leg? leg, Period period) => new[] { route.Client, leg?.Target }
+        .FirstOrDefault(end => end is { Pod: not null, Period.From.Ticks: > 0 } && (period.From - end.Period.From).Duration() < TimeSpan.FromMilliseconds(1));
+
+    /// <summary>Whether a period begins with the client's start, or when its target started or became an endpoint.</summary>
+    public static bool BeginsWithPod(ClientRoute route, Leg? leg, Period period) =>
+        period.From > DateTimeOffset.MinValue && period.From == (leg?.Period ?? route.Client.Period).From;
+
     /// <param name="chain">The events that led to the dropping flow.</param>
     /// <param name="targetDenial">The denial that would also apply at the target, if the source's policies dropped the packet first.</param>
     public Finding Describe(ClientRoute route, Leg? leg, Period period, PacketOutcome.Dropped dropped, CauseChain? chain, PolicyVerdict? targetDenial)
@@ -28,11 +36,8 @@ internal sealed class PolicyFindings(EvidenceSource source, IReadOnlyDictionary<
                 $"{DiagnosisText.List(all.Select(policy => $"{policy}"))} deny it, because no {EnumNames.Of(verdict.Direction)} rule allows it",
             _ => verdict.Reason,
         };
-        var startedPod = new[] { route.Client, leg?.Target }.FirstOrDefault(end =>
-            end?.Pod is not null && (period.From - end.Period.From).Duration() < TimeSpan.FromMilliseconds(1));
         string?[] facts =
         [
-            startedPod is { Period.From.Ticks: > 0 } ? $"It has been denied since pod {startedPod} started." : null,
             .. verdict.NearMisses.Select(rule => $"{rule}."),
             peer is not null && period.IsOpen && verdict.NearMisses.Any(rule => !rule.IsPortMismatch)
                 ? $"{peerEnd} has the labels {Format(peer.Labels)}."
@@ -65,7 +70,7 @@ internal sealed class PolicyFindings(EvidenceSource source, IReadOnlyDictionary<
 
     private static string Format(IEnumerable<KeyValuePair<string, string>> labels) => DiagnosisText.List(labels.Select(label => $"{label.Key}={label.Value}"));
 
-    /// <summary>The objects that the journal names as the cause; otherwise any that the verdict depends on.</summary>
+    /// <summary>The objects that the journal names as the cause; otherwise any that the verdict depends on. For a new pod, those may be old.</summary>
     private ImmutableArray<ObjectChange> ChangesOf(ClientRoute route, Leg? leg, Period period, PolicyVerdict verdict, CauseChain? chain)
     {
         var recent = Finding.ChangesBefore(period.From, evidence.Values.SelectMany(node => node.Changes).Concat(route.Service?.Changes ?? []));
@@ -75,7 +80,8 @@ internal sealed class PolicyFindings(EvidenceSource source, IReadOnlyDictionary<
             .. verdict.IsolatingPolicies.Select(policy => $"{policy}"), $"{verdict.Rule?.Policy}", $"Pod {route.Client.Pod}", $"Pod {leg?.Target.Pod}",
             $"Namespace {route.Client.Namespace}", $"Namespace {leg?.Target.Namespace}", $"Service {route.Service?.Versions[^1].Service.Key}",
         ];
-        return named.IsEmpty ? recent.RemoveAll(change => !involved.Contains(change.Object)) : named;
+        var causes = named.IsEmpty ? recent.RemoveAll(change => !involved.Contains(change.Object)) : named;
+        return causes.IsEmpty && BeginsWithPod(route, leg, period) ? LastChangesOf(verdict, period.From) : causes;
     }
 
     private PodInfo? VisibleLabelsOf(NodeName? node, string? pod) =>

@@ -24,7 +24,7 @@ internal static class Incidents
         var (group, end) = (new List<RouteFinding>(), DateTimeOffset.MinValue);
         foreach (var part in parts.OrderBy(part => part.Finding.Period.From))
         {
-            if (group.Count > 0 && part.Finding.Period.From - end > TimeSpan.FromSeconds(1))
+            if (group.Count > 0 && part.Finding.Period.From - end > TimeSpan.FromSeconds(1) && !PodReplacement.Continues(group, end, part))
             {
                 yield return group;
                 group = [];
@@ -50,7 +50,7 @@ internal static class Incidents
             .Sum(group => group.SelectMany(failures => failures).GroupBy(a => a.Node).Select(Attempt.CountDistinct).DefaultIfEmpty().Max());
         string?[] evidence =
         [
-            parts[0].Finding.Origin, .. latest.Finding.Evidence, DescribeScope(parts, period),
+            parts[0].Finding.Origin, PodReplacement.DescribeStart(parts[0]), .. latest.Finding.Evidence, DescribeScope(parts, period),
             DescribeCounts(parts, period, attempts),
         ];
         return new Incident(latest.Finding.Cause, latest.Finding.Reason, period.From < since ? null : period.From, period.IsOpen ? null : period.To, attempts,

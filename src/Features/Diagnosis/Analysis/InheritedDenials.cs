@@ -1,0 +1,44 @@
+using Fabric.Policy;
+
+namespace Fabric.Diagnosis;
+
+/// <summary>
+/// Finds the cause of a denial that a pod has had since its start. No event changed that pod's verdict, and its predecessors may be unknown, because their
+/// node was deleted.
+/// </summary>
+/// <remarks>A route is one client's connections to the destination. It has a leg for each target pod or endpoint.</remarks>
+internal static class InheritedDenials
+{
+    public static async Task RefineAsync(EvidenceSource source, RoutePlan plan)
+    {
+        var successes = plan.Routes.SelectMany(route => route.Attempts, (_, p) => p.Attempt).Where(attempt => attempt.IsSuccess).ToList();
+        foreach (var route in plan.Routes)
+        {
+            for (var i = 0; i < route.Findings.Count; i++)
+            {
+                if (route.Findings[i] is not { Cause: Cause.Policy } denial || !PolicyFindings.BeginsWithPod(route, denial.Leg, denial.Period))
+                    continue;
+                // A change that connections have outlived is not the cause. The new pod differs from the old ones, as in its labels.
+                var lastSuccess = successes.Where(success => success.Time < denial.Period.From).Max(success => (DateTimeOffset?)success.Time);
+                var changes = denial.Changes.RemoveAll(change => lastSuccess - change.At > Attempt.Tolerance);
+                denial = denial with { Changes = changes };
+                if (!changes.IsEmpty && await FindPredecessorDenialAsync(source, plan, route, denial) is { } from)
+                    denial = denial with { Period = denial.Period with { From = from } };
+                route.Findings[i] = denial;
+            }
+        }
+    }
+
+    /// <returns>When the target's node began to deny a pod of the client's workload that has no route; null if it recorded no such denial.</returns>
+    private static async Task<DateTimeOffset?> FindPredecessorDenialAsync(EvidenceSource source, RoutePlan plan, ClientRoute route, Finding denial)
+    {
+        if (denial.Leg is not { Target.Node: { } node } leg || route.Client.Pod is not { } client || plan.Connection.Source.Name == client)
+            return null;
+        var (changed, known) = (denial.Changes[0].At, plan.Routes.Select(other => other.Source).ToHashSet());
+        var records = await source.QueryAsync([node], EvidenceRoutes.Attempts, _ => source.Range with { OnlyFailed = true });
+        var first = Attempt.Extract(records, source.Range).FirstOrDefault(a => a.Outcome is null && a.Time >= changed && a.Time < denial.Period.From
+            && (a.Flow.Target.Address, a.Protocol, a.Flow.Port) == (leg.Address, route.Protocol, leg.Port)
+            && !known.Contains(a.Flow.Source.Address) && Workloads.FromPodName($"{a.Flow.Source}") == Workloads.FromPodName(client));
+        return first?.Time - changed < OutcomeFindings.MaxGap ? changed : first?.Time;
+    }
+}
