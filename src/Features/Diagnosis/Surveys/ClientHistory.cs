@@ -18,10 +18,13 @@ internal sealed class ClientHistory
     public ClientHistory(IEnumerable<ConnectionEnd> pods, IReadOnlyCollection<Attempt> successes)
     {
         _pods = pods.SelectMany(pod => pod.Addresses, (pod, address) => (pod, address)).ToLookup(p => p.address, p => p.pod);
-        _byClient = successes.ToLookup(success => success.Flow.Source.WorkloadName);
+        _byClient = successes.ToLookup(success => WorkloadOf(success.Flow.Source));
         _byDestination = successes.GroupBy(success => success.Flow).SelectMany(flow => KeysOf(flow.Key), (flow, key) => (flow, key))
             .SelectMany(p => p.flow, (p, success) => (p.key, success)).ToLookup(p => p.key, p => p.success);
     }
+
+    /// <summary>Names an end as the rest of a diagnosis does. A flow record has a pod's own name as its workload if the owner was not recognized.</summary>
+    public static string WorkloadOf(TrafficEnd end) => end.Pod is null ? end.WorkloadName : Workloads.FromPodName($"{end}");
 
     /// <summary>Reads the records of all pods of the failing workloads, because the pod that worked may have been replaced.</summary>
     public static async Task<ClientHistory> ReadAsync(EvidenceSource source, List<Attempt> failures)
@@ -32,7 +35,7 @@ internal sealed class ClientHistory
         var namespaces = flows.SelectMany(p => new[] { p.Flow.Source.Namespace, p.Flow.Target.Namespace }).OfType<string>().Distinct()
             .Order(StringComparer.Ordinal).ToImmutableArray();
         var pods = namespaces.IsEmpty ? [] : (await new NameResolver(source).ListPodsAsync(namespaces.Length > MaxNamespaces ? [] : namespaces)).ToList();
-        var workloads = flows.Select(p => Workloads.FromPodName($"{p.Flow.Source}")).ToHashSet();
+        var workloads = flows.Select(p => WorkloadOf(p.Flow.Source)).ToHashSet();
         var clients = pods.Where(pod => pod.Node is not null && workloads.Contains(Workloads.FromPodName($"{pod}")))
             .SelectMany(pod => pod.Addresses, (pod, address) => (Node: pod.Node!.Value, Address: address))
             .Concat(flows.Select(p => (p.Node, p.Flow.Source.Address))).ToLookup(p => p.Node, p => p.Address);
@@ -44,7 +47,7 @@ internal sealed class ClientHistory
     }
 
     /// <summary>A workload's successes with any destination.</summary>
-    public IEnumerable<Attempt> SuccessesOf(TrafficEnd client) => _byClient[client.WorkloadName];
+    public IEnumerable<Attempt> SuccessesOf(TrafficEnd client) => _byClient[WorkloadOf(client)];
 
     /// <summary>The successes of the same workload with the same destination, port and IP family, oldest first.</summary>
     public List<Attempt> SuccessesLike(IEnumerable<Attempt> attempts) =>
@@ -70,9 +73,10 @@ internal sealed class ClientHistory
         [
             ($"{flow.RequestedAddress}", requestedPort), ($"{flow.Target.Address}", flow.Port),
             (flow.Service?.Name is { } service ? $"Service {service}" : null, requestedPort),
-            (flow.Target.Pod is null ? null : flow.Target.WorkloadName, flow.Port), .. flow.Target.QueriedNames.Select(name => ((string?)name, requestedPort)),
+            (flow.Target.Pod is null ? null : WorkloadOf(flow.Target), flow.Port),
+            .. flow.Target.QueriedNames.Select(name => ((string?)name, requestedPort)),
         ];
         return destinations.Where(destination => destination.Name is not null).Distinct()
-            .Select(destination => (flow.Source.WorkloadName, flow.Source.Address.IsV6, flow.Protocol, destination.Name!, destination.Port));
+            .Select(destination => (WorkloadOf(flow.Source), flow.Source.Address.IsV6, flow.Protocol, destination.Name!, destination.Port));
     }
 }

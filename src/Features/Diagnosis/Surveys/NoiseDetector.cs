@@ -26,11 +26,11 @@ internal sealed class NoiseDetector(ClientHistory history, DateTimeOffset end)
     {
         var candidates = connections.FindAll(connection => connection.Failures.Count > 0 && connection.Failures.TrueForAll(IsUnconnected));
         var unsuccessful = candidates.FindAll(connection => connection.Successes.Count == 0);
-        foreach (var ports in unsuccessful.GroupBy(c => (c.Flow.Source.WorkloadName, c.Flow.RequestedAddress)))
+        foreach (var ports in unsuccessful.GroupBy(c => (c.ClientName, c.Flow.RequestedAddress)))
             MarkScan([.. ports], NoiseKind.PortScan);
         foreach (var connection in candidates)
             connection.Noise ??= IsFallback(connection) ? NoiseKind.Fallback : IsStartup(connection) ? NoiseKind.Startup : null;
-        foreach (var addresses in unsuccessful.Where(c => c.Noise is null).GroupBy(c => (c.Flow.Source.WorkloadName, c.Flow.PortName)))
+        foreach (var addresses in unsuccessful.Where(c => c.Noise is null).GroupBy(c => (c.ClientName, c.Flow.PortName)))
             MarkScan([.. addresses], NoiseKind.AddressScan);
     }
 
@@ -57,7 +57,7 @@ internal sealed class NoiseDetector(ClientHistory history, DateTimeOffset end)
         if (failed.Source.Address.IsV6 == other.Source.Address.IsV6)
             return areExternal && haveSameName;
         var isSameServer = failed.Service?.Name is { } service ? service == other.Service?.Name
-            : failed.Target.Pod is not null && failed.Target.WorkloadName == other.Target.WorkloadName;
+            : failed.Target.Pod is not null && ClientHistory.WorkloadOf(failed.Target) == ClientHistory.WorkloadOf(other.Target);
         // Without recorded names, only the port and the time connect the two. Clients try IPv6 first.
         var mayBeSameHost = areExternal && failed.Source.Address.IsV6 && (failed.Target.Domain ?? other.Target.Domain) is null;
         return haveSameName || isSameServer || mayBeSameHost;

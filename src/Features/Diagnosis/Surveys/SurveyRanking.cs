@@ -84,6 +84,6 @@ internal sealed class SurveyRanking(EvidenceQuery range, DateTimeOffset end, Cli
         };
 
         string Scans(Func<SurveyedConnection, string> common, Func<SurveyedConnection, string> varying, string noun) => DiagnosisText.List(connections
-            .GroupBy(c => $"{c.Flow.Source.WorkloadName} → {common(c)}", varying).Select(scan => $"{scan.Key} ({scan.Distinct().Count()} {noun})"));
+            .GroupBy(c => $"{c.ClientName} → {common(c)}", varying).Select(scan => $"{scan.Key} ({scan.Distinct().Count()} {noun})"));
     }
 }

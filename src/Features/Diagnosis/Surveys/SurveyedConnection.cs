@@ -18,7 +18,9 @@ internal sealed class SurveyedConnection(List<Attempt> attempts, ClientHistory h
 
     public long FailureCount => Failures.Sum(failure => failure.Count);
 
-    public string TargetName => Flow.Service is { } service ? $"Service {service}" : Flow.Target.WorkloadName;
+    public string ClientName => ClientHistory.WorkloadOf(Flow.Source);
+
+    public string TargetName => Flow.Service is { } service ? $"Service {service}" : ClientHistory.WorkloadOf(Flow.Target);
 
     /// <summary>Null if the failures need attention.</summary>
     public NoiseKind? Noise { get; set; }
@@ -32,11 +34,11 @@ internal sealed class SurveyedConnection(List<Attempt> attempts, ClientHistory h
 
     public static List<SurveyedConnection> Group(IEnumerable<Attempt> attempts, ClientHistory history) =>
     [
-        .. attempts.GroupBy(a =>
-                (a.Flow.Source.WorkloadName, a.Flow.Source.Address.IsV6, a.Flow.Service?.Name ?? $"{a.Flow.RequestedAddress}", a.Protocol, a.RequestedPort))
+        .. attempts.GroupBy(a => (ClientHistory.WorkloadOf(a.Flow.Source), a.Flow.Source.Address.IsV6,
+                a.Flow.Service?.Name ?? $"{a.Flow.RequestedAddress}", a.Protocol, a.RequestedPort))
             .Select(group => new SurveyedConnection([.. group], history)),
     ];
 
     public override string ToString() =>
-        $"{Flow.Source.WorkloadName} → {TargetName} ({DiagnosisText.Port(attempts[^1].Protocol, attempts[^1].RequestedPort)})";
+        $"{ClientName} → {TargetName} ({DiagnosisText.Port(attempts[^1].Protocol, attempts[^1].RequestedPort)})";
 }

@@ -69,15 +69,17 @@ public sealed class SurveyOrderTests : WorkloadIncidentTestBase
         Assert.Equal("fails, refused 02:06- 1, policy 02:00- 100", await DiagnoseAsync("deploy/web"));
     }
 
-    [Fact]
-    public async Task A_new_pod_inherits_the_successes_of_the_one_that_it_replaced()
+    [Theory]
+    [InlineData("web")]
+    [InlineData(Successor)]
+    public async Task A_new_pod_inherits_the_successes_of_the_one_that_it_replaced(string recordedWorkload)
     {
         var cache = Flow with { Source = await StartAsync(NodeA, "worker"), Target = await StartAsync(NodeB, "cache"), Port = 6379 };
         PassMinutes(5);
         Record(TrafficOutcome.Established, 3, Flow, cache);
         await NodeA.DetachAsync($"shop/{Client}");
         await LockAsync();
-        var successor = Flow with { Source = await StartAsync(NodeA, Successor) };
+        var successor = Flow with { Source = await StartAsync(NodeA, Successor) with { Workload = recordedWorkload } };
         PassMinutes(1);
         RecordDenied(successor);
         Record(TrafficOutcome.Refused, 1, cache);
