@@ -35,10 +35,21 @@ internal static class InheritedDenials
         if (denial.Leg is not { Target.Node: { } node } leg || route.Client.Pod is not { } client || plan.Connection.Source.Name == client)
             return null;
         var (changed, known) = (denial.Changes[0].At, plan.Routes.Select(other => other.Source).ToHashSet());
-        var records = await source.QueryAsync([node], EvidenceRoutes.Attempts, _ => source.Range with { OnlyFailed = true });
-        var first = Attempt.Extract(records, source.Range).FirstOrDefault(a => a.Outcome is null && a.Time >= changed && a.Time < denial.Period.From
-            && (a.Flow.Target.Address, a.Protocol, a.Flow.Port) == (leg.Address, route.Protocol, leg.Port)
-            && !known.Contains(a.Flow.Source.Address) && Workloads.FromPodName($"{a.Flow.Source}") == Workloads.FromPodName(client));
-        return first?.Time - changed < OutcomeFindings.MaxGap ? changed : first?.Time;
+        var denials = (await ReadAsync(source.Range with { OnlyFailed = true })).FindAll(attempt => attempt.Outcome is null);
+        if (denials.Count == 0)
+            return null;
+        // A new pod is often denied until the target's node knows its labels. Such a predecessor went on to succeed.
+        var attempts = await ReadAsync(RoutePlanner.QueryFor(source.Range, denials.Select(attempt => attempt.Flow.Source.Address)));
+        if (attempts.Exists(attempt => attempt.IsSuccess && attempt.Time - changed > Attempt.Tolerance))
+            return null;
+        return denials[0].Time - changed < OutcomeFindings.MaxGap ? changed : denials[0].Time;
+
+        async Task<List<Attempt>> ReadAsync(EvidenceQuery query) =>
+        [
+            .. Attempt.Extract(await source.QueryAsync([node], EvidenceRoutes.Attempts, _ => query), source.Range)
+                .Where(a => a.Time >= changed && a.Time < denial.Period.From && !known.Contains(a.Flow.Source.Address)
+                    && (a.Flow.Target.Address, a.Protocol, a.Flow.Port) == (leg.Address, route.Protocol, leg.Port)
+                    && Workloads.FromPodName($"{a.Flow.Source}") == Workloads.FromPodName(client)),
+        ];
     }
 }

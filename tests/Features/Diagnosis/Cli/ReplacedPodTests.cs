@@ -64,8 +64,10 @@ public sealed class ReplacedPodTests : WorkloadIncidentTestBase
         Assert.Equal("fails, policy 02:08- 0, policy 02:05-02:06 3", await DiagnoseAsync("deploy/web", "sts/db:5432"));
     }
 
-    [Fact]
-    public async Task The_targets_node_dates_a_denial_whose_first_client_was_on_a_deleted_node()
+    [Theory]
+    [InlineData(false, "02:05:00")]
+    [InlineData(true, "02:16:00")]
+    public async Task The_targets_node_dates_a_denial_whose_first_client_was_on_a_deleted_node(bool hadRecovered, string since)
     {
         await NodeA.DetachAsync($"shop/{Client}");
         PassMinutes(5);
@@ -73,10 +75,14 @@ public sealed class ReplacedPodTests : WorkloadIncidentTestBase
         PassMinutes(1);
         var lost = Flow with { Source = Flows.Pod("web-7d9f8c6b54-q9w7r", "10.244.3.11", new("node-c")), Ingress = Flows.Denial };
         Write(NodeB, [Flows.Record(lost, 3, NodeB.Name, Clock.Now)]);
-        PassMinutes(10);
+        PassMinutes(1);
+        var established = TrafficOutcomes.Of(TrafficOutcome.Established, new OutcomeCount(3, Clock.Now, Clock.Now));
+        if (hadRecovered)
+            Write(NodeB, [Flows.Record(lost with { Ingress = null }, 3, NodeB.Name, Clock.Now) with { Outcomes = established }]);
+        PassMinutes(9);
         RecordDenied(Flow with { Source = await StartAsync(NodeA, Successor) });
 
-        Assert.Matches($"^✗ .* since .*02:05:00: .*\n\n.*{Cause}", (await AskAsync("deploy/web", "sts/db")).Stdout);
+        Assert.Matches($"^✗ .* since .*{since}: .*\n\n.*{Cause}", (await AskAsync("deploy/web", "sts/db")).Stdout);
     }
 
     [Fact]
