@@ -15,17 +15,20 @@ internal static class LookupBenchmark
 
     private static readonly string[] s_suffixes = [".bench.svc.cluster.local", ".svc.cluster.local", ".cluster.local", ""];
 
-    public static Task RunAsync(Results results, int seconds)
+    public static async Task RunAsync(Results results, int seconds)
     {
-        var (off, on) = (Measure("off", seconds), Measure("on", seconds));
+        // The two nodes run at the same time, because the machine's speed drifts by more than the goal.
+        using var ready = new Barrier(2);
+        var costs = await Task.WhenAll(((string[])["off", "on"])
+            .Select(option => Task.Factory.StartNew(() => Measure(option, seconds, ready), TaskCreationOptions.LongRunning)));
+        var (off, on) = (costs[0], costs[1]);
         results.Add(new ResultRow($"the agent at {AnswersPerSecond} DNS answers a second", "% of a core", on.Agent, null, off.Agent, "--dns-failures off", null));
         results.Add(new ResultRow("  added", "% of a core", on.Agent - off.Agent, null, null, "", 0.15));
         results.Add(new ResultRow("ovs-vswitchd", "% of a core", on.Switch, null, off.Switch, "--dns-failures off", null));
         results.Add(new ResultRow("the agent's resident memory", "MiB", on.Mebibytes, null, off.Mebibytes, "--dns-failures off", null));
-        return Task.CompletedTask;
     }
 
-    private static (double Agent, double Switch, double Mebibytes) Measure(string option, int seconds)
+    private static (double Agent, double Switch, double Mebibytes) Measure(string option, int seconds, Barrier ready)
     {
         using var node = new FabricNode(LabDatapath.Default, null, "--remoting-address", "off", "--dns-failures", option);
         node.Underlay.Namespace.Ip("address", "add", $"{Resolver}/24", "dev", LabUnderlay.Device);
@@ -41,6 +44,8 @@ internal static class LookupBenchmark
             return LabDns.Open(pod, IPAddress.Any, SocketType.Dgram);
         }).ToList();
 
+        if (!ready.SignalAndWait(TimeSpan.FromMinutes(2)))
+            throw new TimeoutException("the other node is not ready");
         LookUp(sockets, WarmUpSeconds);
         var vswitchd = int.Parse(File.ReadAllText(Path.Combine(node.Node.Ovs.RunFolder, "ovs-vswitchd.pid")), CultureInfo.InvariantCulture);
         var before = (Agent: SecondsOf(node.Agent.Id), Switch: SecondsOf(vswitchd));

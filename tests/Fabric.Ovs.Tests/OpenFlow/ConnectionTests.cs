@@ -18,6 +18,31 @@ public sealed class ConnectionTests
     }
 
     [Fact]
+    public async Task A_polled_connection_reads_replies_and_closes_without_waiting_for_its_interval()
+    {
+        await using var fake = new FakeSwitch();
+        var options = new OpenFlowConnectionOptions { PollInterval = TimeSpan.FromHours(1) };
+        var connection = await fake.AcceptAsync(options: options).WaitAsync(Deadline);
+
+        var barrier = connection.BarrierAsync();
+        await fake.SendAsync([6, 21, 0, 8, .. (await fake.ReadAsync())[4..8]]);
+
+        await barrier.WaitAsync(Deadline);
+        await connection.DisposeAsync().AsTask().WaitAsync(Deadline);
+    }
+
+    [Fact]
+    public async Task A_polled_connection_notices_that_the_switch_has_closed_it()
+    {
+        await using var fake = new FakeSwitch();
+        await using var connection = await fake.AcceptAsync(options: new OpenFlowConnectionOptions { PollInterval = TimeSpan.FromMilliseconds(10) });
+
+        fake.Peer.Dispose();
+
+        Assert.Equal(OpenFlowFailure.Disconnected, (await connection.Disconnected.WaitAsync(Deadline)).Failure);
+    }
+
+    [Fact]
     public async Task A_switch_without_OpenFlow_15_is_refused()
     {
         await using var fake = new FakeSwitch();

@@ -79,6 +79,7 @@ public sealed class LookupFailuresTests
         _failures.LossesKnownUntil = _now;
         Receive(answers);
         var early = Wait(20);
+        Assert.Equal(expected is null, _failures.AwaitsLosses);
 
         _failures.OnLoss(Port + LookupCopyFlows.Meters, _now);
         _failures.LossesKnownUntil = DateTimeOffset.MaxValue;
@@ -132,7 +133,7 @@ public sealed class LookupFailuresTests
 
         Assert.Equal((s_query, "api", 30), (reported[0].Query, reported.Select(r => r.Lookup.Name).Distinct().Single(), reported.Sum(r => r.Count)));
         Assert.Empty(Wait(120));
-        Assert.False(_failures.HasPending);
+        Assert.Equal(0, _failures.SearchCount);
     }
 
     [Fact]
@@ -163,7 +164,8 @@ public sealed class LookupFailuresTests
     public void Copies_count_as_lost_if_their_meter_has_dropped_them_or_they_have_not_arrived()
     {
         var losses = new CopyLosses();
-        Assert.Empty(Update(received: 0, packets: 100, dropped: 7));
+        Assert.Empty(Update(received: 0, packets: 0, dropped: 0));
+        Assert.Equal([Port], Update(received: 93, packets: 100, dropped: 7));
         Assert.Empty(Update(received: 2, packets: 102, dropped: 7));
         // One arrives after the meter was read.
         Assert.Empty(Update(received: 3, packets: 104, dropped: 7));

@@ -6,7 +6,7 @@ namespace Fabric.DomainNames.Agent;
 internal sealed class CopyLosses
 {
     private readonly long[] _received = new long[LookupCopyFlows.Meters];
-    private readonly (ulong Dropped, long Missing, long MissingBefore)?[] _last = new (ulong, long, long)?[LookupCopyFlows.Meters];
+    private readonly (ulong Dropped, long Missing, long MissingBefore)[] _last = new (ulong, long, long)[LookupCopyFlows.Meters];
     private int _isOutdated = 1;
 
     /// <summary>Whether the meters must be read: at first, and after copies have arrived.</summary>
@@ -29,13 +29,11 @@ internal sealed class CopyLosses
             var index = meter.Id - LookupCopyFlows.FirstMeter;
             var missing = (long)(meter.Packets - meter.Dropped) - Volatile.Read(ref _received[index]);
             // A copy that arrives just after the meter was read lowers one measurement, so compare with two.
-            if (_last[index] is { } last && (meter.Dropped != last.Dropped || missing > Math.Max(last.Missing, last.MissingBefore)))
+            var last = _last[index];
+            if (meter.Dropped != last.Dropped || missing > Math.Max(last.Missing, last.MissingBefore))
                 ports.Add(index);
-            _last[index] = (meter.Dropped, missing, _last[index]?.Missing ?? missing);
+            _last[index] = (meter.Dropped, missing, last.Missing);
         }
-        // The reconciler may not have created the meters yet.
-        if (Array.Exists(_last, last => last is null))
-            Volatile.Write(ref _isOutdated, 1);
         return ports;
     }
 }

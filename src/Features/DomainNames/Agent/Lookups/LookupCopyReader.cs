@@ -12,7 +12,8 @@ namespace Fabric.DomainNames.Agent;
 internal sealed class LookupCopyReader(string runDirectory, LookupFailures failures, Func<NodeState> state, TimeProvider time, ILogger<LookupCopyReader> log)
     : IAgentPart
 {
-    private static readonly TimeSpan s_lossInterval = TimeSpan.FromSeconds(2);
+    /// <summary>The meters are read often only while a search waits for them. Otherwise the readings only date the losses.</summary>
+    private static readonly TimeSpan s_lossInterval = TimeSpan.FromSeconds(2), s_quietLossInterval = TimeSpan.FromSeconds(10);
 
     /// <summary>Waking up for each copy would cost many times more than reading it.</summary>
     private static readonly OpenFlowConnectionOptions s_batched = new() { PollInterval = TimeSpan.FromMilliseconds(500) };
@@ -46,17 +47,18 @@ internal sealed class LookupCopyReader(string runDirectory, LookupFailures failu
         // Subscribing to packet-ins also sets the bridge's fragment handling, which must match the reconciler's setting.
         await connection.SetFragmentHandlingAsync(FragmentHandling.NxMatch, cancellationToken);
         await connection.ReceivePacketsAsync(packet => Receive(packet, losses), cancellationToken);
-        backoff.Reset();
         failures.OnLoss(null, time.GetUtcNow());
+        long? readAt = null;
         while (!connection.Disconnected.IsCompleted)
         {
-            var now = time.GetUtcNow();
-            if (losses.IsOutdated || failures.HasPending)
+            if (readAt is not { } at || failures.AwaitsLosses || losses.IsOutdated && time.GetElapsedTime(at) >= s_quietLossInterval)
             {
+                var now = time.GetUtcNow();
                 foreach (var port in losses.Update(await connection.DumpMeterStatisticsAsync(null, cancellationToken)))
                     failures.OnLoss(port, time.GetUtcNow());
+                (failures.LossesKnownUntil, readAt) = (now, time.GetTimestamp());
+                backoff.Reset();
             }
-            failures.LossesKnownUntil = now;
             await Task.Delay(s_lossInterval, time, cancellationToken);
         }
         throw await connection.Disconnected;

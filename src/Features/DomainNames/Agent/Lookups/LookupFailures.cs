@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Runtime.InteropServices;
 using Fabric.Messages;
 
 namespace Fabric.DomainNames.Agent;
@@ -35,7 +36,10 @@ public sealed class LookupFailures
     /// <summary>The time up to which all losses have been reported.</summary>
     internal DateTimeOffset LossesKnownUntil { get; set; } = DateTimeOffset.MaxValue;
 
-    internal bool HasPending => _count > 0 || !_queue.IsEmpty;
+    /// <summary>Whether a search can't be decided before <see cref="LossesKnownUntil"/> advances.</summary>
+    internal bool AwaitsLosses { get; private set; }
+
+    internal int SearchCount => _count;
 
     public IReadOnlyList<LookupFailure> TakeConfirmed(DateTimeOffset now)
     {
@@ -45,6 +49,7 @@ public sealed class LookupFailures
             Add(answer);
 
         List<LookupFailure> confirmed = [];
+        AwaitsLosses = false;
         foreach (var (port, searches) in _searches)
         {
             _count -= searches.RemoveAll(search => !Evaluate(port, search, now, confirmed));
@@ -77,13 +82,15 @@ public sealed class LookupFailures
     private bool Evaluate(uint port, NameSearch search, DateTimeOffset now, List<LookupFailure> confirmed)
     {
         var age = now - search.ChangedAt;
-        if (age < s_retryWait || search.HasSucceeded)
+        if (age < s_retryWait || search.HasSucceeded || search.MayHaveAddress)
             return age < s_retryWait;
         if (!search.IsConclusive)
         {
             if (_lostAt[LookupCopyFlows.MeterIndexOf(port)] >= search.StartedAt - s_retryWait)
                 return false;
-            if (age < s_nextStepWait || LossesKnownUntil < search.ChangedAt + s_nextStepWait - s_retryWait || search.IsAmbiguous)
+            var awaitsLosses = LossesKnownUntil < search.ChangedAt + s_nextStepWait - s_retryWait;
+            AwaitsLosses |= awaitsLosses;
+            if (age < s_nextStepWait || awaitsLosses || search.IsAmbiguous)
                 return age < s_repetitionWait;
         }
 
@@ -97,7 +104,7 @@ public sealed class LookupFailures
     {
         if (answer.Error is null)
         {
-            foreach (var search in _searches.GetValueOrDefault(answer.Port) ?? [])
+            foreach (var search in CollectionsMarshal.AsSpan(_searches.GetValueOrDefault(answer.Port)))
                 search.OnSuccess(answer);
             return;
         }
@@ -111,7 +118,13 @@ public sealed class LookupFailures
     private NameSearch? Find(List<NameSearch> searches, LookupAnswer answer)
     {
         var (name, ns) = (answer.Name, _namespaces.Of(answer.Port));
-        var search = searches.Where(s => s.Includes(name)).MaxBy(s => s.Name.Length);
+        NameSearch? search = null;
+        foreach (var candidate in searches)
+        {
+            if (candidate.Name.Length > (search?.Name.Length ?? 0) && candidate.Includes(name))
+                search = candidate;
+        }
+
         var infix = $".{ns}.svc.";
         if (ns is not null && name.LastIndexOf(infix, StringComparison.Ordinal) is > 0 and var end && end >= (search?.Name.Length ?? 0))
         {

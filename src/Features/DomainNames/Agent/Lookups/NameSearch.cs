@@ -26,6 +26,9 @@ internal sealed class NameSearch(LookupAnswer first)
 
     public bool HasSucceeded { get; private set; }
 
+    /// <summary>Whether a name lacks one type of address, and may have the other. Some clients search for each type separately.</summary>
+    public bool MayHaveAddress => _steps.Exists(step => step.MayHaveAddress);
+
     public bool HasClusterDomains => _cluster is not null;
 
     /// <summary>Whether one NXDOMAIN in the pod's namespace is all there is. That is an absolute name, or a client that stopped in mid-list.</summary>
@@ -40,9 +43,8 @@ internal sealed class NameSearch(LookupAnswer first)
     public static bool IsPrefix(string name, string longer) =>
         longer.Length > name.Length && longer[name.Length] == '.' && longer.StartsWith(name, StringComparison.Ordinal);
 
-    public bool HasTried(string name) => IndexOf(name) >= 0;
-
-    public bool Includes(string name) => HasTried(name) || (name == Name || IsPrefix(Name, name)) && !IsExhausted;
+    /// <summary>Whether a queried name can be one of its steps. An exhausted search gets no new ones.</summary>
+    public bool Includes(string name) => (name == Name || IsPrefix(Name, name)) && (IndexOf(name) >= 0 || !IsExhausted);
 
     /// <summary>Whether this is the search for a bare name, possibly one that was tried first and mistaken for a query with a search domain.</summary>
     public bool IsFor(string name) => Name == name || _steps.Count == 1 && _firstName == name;
@@ -69,13 +71,10 @@ internal sealed class NameSearch(LookupAnswer first)
             (HasSucceeded, ChangedAt) = (true, success.At);
     }
 
-    /// <summary>Returns the failures since the last call; null if there are none, or if the application may have got an address.</summary>
+    /// <summary>Returns the failures since the last call; null if there are none, or if the search is unfinished.</summary>
     /// <param name="isNamespace">Whether a label is known to name a namespace.</param>
     public LookupFailure? TakeFailure(Func<string, bool> isNamespace, DateTimeOffset now)
     {
-        // A name that lacks one type of address may have the other. Some clients search for each type separately.
-        if (HasSucceeded || _steps.Exists(step => step.MayHaveAddress))
-            return null;
         var bare = IndexOf(Name);
         var last = _steps[bare < 0 ? ^1 : bare];
         if (last.Count == 0 || ErrorOf(last, bare >= 0, isNamespace) is not { } error)
