@@ -8,10 +8,9 @@ namespace Fabric.Linux.Conntrack;
 public sealed class ConntrackEvents : IDisposable
 {
     private const uint NewGroup = 1, DestroyGroup = 3; // linux/netfilter/nfnetlink.h
-    private const int AttachFilter = 26, ForceReceiveBuffer = 33, MemoryInfo = 55; // asm-generic/socket.h
-    private const int NoOverrunError = 5; // NETLINK_NO_ENOBUFS: otherwise an overrun drops all events until the buffer is empty.
+    private const int AttachFilter = 26, MemoryInfo = 55; // asm-generic/socket.h
 
-    /// <summary>The socket's receive buffer size. The kernel doubles it, and charges about 1 KiB for each waiting event.</summary>
+    /// <summary>Holds about 60,000 waiting events.</summary>
     private const int BufferBytes = 32 << 20;
 
     /// <summary>Each event is a datagram of a few hundred bytes. A system call for each would cost more than parsing it.</summary>
@@ -37,14 +36,10 @@ public sealed class ConntrackEvents : IDisposable
 
     /// <summary>Subscribes in the namespace of this thread.</summary>
     /// <exception cref="SystemCallException">The kernel refuses, for example without CAP_NET_ADMIN.</exception>
-    public static unsafe ConntrackEvents Open()
+    public static ConntrackEvents Open()
     {
         var socket = NetlinkSocket.Open(NetlinkSocket.NetfilterFamily, NewGroup, DestroyGroup);
-        var (on, bytes) = (1, BufferBytes);
-        _ = Libc.SetSocketOption(socket.Handle, Libc.SolNetlink, NoOverrunError, &on, sizeof(int));
-        // In a user namespace, the buffer can't exceed net.core.rmem_max.
-        if (Libc.SetSocketOption(socket.Handle, Libc.SolSocket, ForceReceiveBuffer, &bytes, sizeof(int)) < 0)
-            _ = Libc.SetSocketOption(socket.Handle, Libc.SolSocket, Libc.SoReceiveBuffer, &bytes, sizeof(int));
+        socket.SetEventBuffer(BufferBytes);
         return new ConntrackEvents(socket);
     }
 

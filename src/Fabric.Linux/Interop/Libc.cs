@@ -11,7 +11,7 @@ internal static unsafe partial class Libc
     public const int AfInet = 2, AfInet6 = 10, AfNetlink = 16, AfPacket = 17;
     public const int SockDgram = 2, SockRaw = 3, SockCloexec = 0x80000;
     public const int SolSocket = 1, SolNetlink = 270;
-    public const int SoReceiveBuffer = 8, SoPeerCredentials = 17, SoReceiveTimeout = 20;
+    public const int SoReceiveBuffer = 8, SoPeerCredentials = 17, SoReceiveTimeout = 20, SoForceReceiveBuffer = 33;
     public const int MsgDontWait = 0x40, MsgTrunc = 0x20, MsgNoSignal = 0x4000;
     public const int MsgCmsgCloexec = 0x40000000;
     public const int ScmRights = 1;
@@ -62,6 +62,15 @@ internal static unsafe partial class Libc
 
     [LibraryImport("libc", EntryPoint = "statvfs", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     public static partial int StatFileSystem(string path, ulong* fields);
+
+    [LibraryImport("libc", EntryPoint = "getrlimit")]
+    public static partial int GetLimit(int resource, long* limits);
+
+    [LibraryImport("libc", EntryPoint = "setrlimit")]
+    public static partial int SetLimit(int resource, long* limits);
+
+    [LibraryImport("libc", EntryPoint = "clock_gettime")]
+    public static partial int GetClockTime(int clock, long* time);
 
     [LibraryImport("libc", EntryPoint = "geteuid")]
     public static partial uint EffectiveUserId();

@@ -15,9 +15,9 @@ namespace Fabric.Linux.Netlink;
 /// </remarks>
 public sealed class NetlinkSocket : IDisposable
 {
-    internal const int RouteFamily = 0, NetfilterFamily = 12;
+    internal const int RouteFamily = 0, SocketDiagFamily = 4, NetfilterFamily = 12;
 
-    private const int OptionAddMembership = 1, OptionCapAck = 10, OptionExtAck = 11, OptionStrictCheck = 12;
+    private const int OptionAddMembership = 1, OptionDropMembership = 2, OptionNoOverrunError = 5, OptionCapAck = 10, OptionExtAck = 11, OptionStrictCheck = 12;
     private const ushort TypeError = 2, TypeDone = 3;
     private const ushort FlagMulti = 0x2, FlagDumpInterrupted = 0x10, FlagCapped = 0x100, FlagAckTlvs = 0x200;
 
@@ -64,6 +64,20 @@ public sealed class NetlinkSocket : IDisposable
             handle.Dispose();
             throw;
         }
+    }
+
+    /// <exception cref="SystemCallException">The kernel refuses the group.</exception>
+    internal void SetMembership(uint group, bool isMember) =>
+        SetOption(Handle, isMember ? OptionAddMembership : OptionDropMembership, (int)group, required: true);
+
+    /// <summary>Sizes the buffer in which events wait. The kernel doubles the size, and charges about 1 KiB for each event.</summary>
+    internal unsafe void SetEventBuffer(int bytes)
+    {
+        // Otherwise an overrun drops all events until the buffer is empty.
+        SetOption(Handle, OptionNoOverrunError, 1, required: false);
+        // In a user namespace, the buffer can't exceed net.core.rmem_max.
+        if (Libc.SetSocketOption(Handle, Libc.SolSocket, Libc.SoForceReceiveBuffer, &bytes, sizeof(int)) < 0)
+            _ = Libc.SetSocketOption(Handle, Libc.SolSocket, Libc.SoReceiveBuffer, &bytes, sizeof(int));
     }
 
     /// <summary>Sends the requests in order and waits for every acknowledgement.</summary>
