@@ -6,10 +6,11 @@ using Fabric.Ovs.Unixctl;
 namespace Fabric.FlowRecords.Agent;
 
 /// <summary>
-/// Reads the kernel's and the userspace datapath's conntrack tables, and the packets that policies denied. The longer a dump takes, the less often it runs. One
-/// thread at a time, off the event loop.
+/// Reads the kernel's and the userspace datapath's conntrack tables, the packets that policies denied, and the sockets of the host and its pods. The longer a
+/// dump takes, the less often it runs. One thread at a time, off the event loop.
 /// </summary>
-internal sealed class ConnectionCollector(KernelConnections kernel, UserspaceConnections userspace, DeniedPackets denied, TimeProvider time)
+internal sealed class ConnectionCollector(KernelConnections kernel, UserspaceConnections userspace, DeniedPackets denied, SocketMonitor sockets,
+    SocketObservations observations, TimeProvider time)
 {
     private (long At, TimeSpan Duration)? _lastKernelDump, _lastUserspaceDump;
     private (DateTimeOffset Kernel, DateTimeOffset Userspace) _dumpedAt = (DateTimeOffset.MaxValue, DateTimeOffset.MaxValue);
@@ -24,6 +25,9 @@ internal sealed class ConnectionCollector(KernelConnections kernel, UserspaceCon
     /// <returns>The number of conntrack events.</returns>
     public async Task<int> CollectAsync(NodeState state, bool isQuery, CancellationToken cancellationToken)
     {
+        // The sockets come first, so that conntrack then has all their connections.
+        sockets.Read(state, isQuery);
+        var socketsReadAt = time.GetUtcNow();
         denied.ProcessQueue();
         var isUserspace = state.Bridge.Configured?.DatapathType is not (null or "system");
         var events = 0;
@@ -45,6 +49,8 @@ internal sealed class ConnectionCollector(KernelConnections kernel, UserspaceCon
                 await DumpUserspaceAsync(state, cancellationToken);
             _lastUserspaceDump = (began, time.GetElapsedTime(began));
         }
+        DateTimeOffset[] readUntil = [kernel.HasEvents ? socketsReadAt : _dumpedAt.Kernel, isUserspace ? _dumpedAt.Userspace : socketsReadAt];
+        observations.Release(readUntil.Min(), isIndexComplete: Fault is null && kernel.Sampling == 1 && !denied.IsLosing, kernel.Host, time.GetUtcNow());
         return events;
     }
 

@@ -35,4 +35,4 @@ internal readonly record struct ConnectionKey(ushort Zone, byte Protocol, IpAddr
 }
 
 /// <summary>The counts of a key within a time range.</summary>
-internal readonly record struct ConnectionSum(DateTimeOffset First, DateTimeOffset Last, TrafficCounts Counts);
+internal readonly record struct ConnectionSum(DateTimeOffset First, DateTimeOffset Last, TrafficCounts Counts, TcpStatistics? Tcp = null);

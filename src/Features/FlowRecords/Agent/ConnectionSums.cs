@@ -13,7 +13,7 @@ internal sealed class ConnectionSums(NodeName node, TimeProvider time)
     /// <summary>Distinct external addresses per minute. Further ones count as 0.0.0.0 or ::, so that a flood can't displace the cluster's own flows.</summary>
     public const int MaxExternalAddresses = 1024;
 
-    private readonly HashSet<IpAddress> _external = [];
+    private readonly HashSet<IpAddress> _external = [], _externalOfHost = [];
     private readonly Dictionary<TrafficLossKind, TrafficLoss> _losses = [];
     private Dictionary<ConnectionKey, ConnectionSum> _sums = [];
     private long _minute;
@@ -34,17 +34,26 @@ internal sealed class ConnectionSums(NodeName node, TimeProvider time)
             Add(key with { Outcome = outcome }, new TrafficCounts(attempts), began);
     }
 
-    public void Add(ConnectionKey key, TrafficCounts counts, DateTimeOffset at)
+    public void Add(ConnectionKey key, TcpStatistics statistics, DateTimeOffset at)
     {
+        if (_sums.Count < MaxKeys * 3 / 4)
+            Add(key, default, at, statistics);
+    }
+
+    public void Add(ConnectionKey key, TrafficCounts counts, DateTimeOffset at, TcpStatistics? statistics = null)
+    {
+        // A scan of the node must not displace the external addresses of its pods' flows.
+        var external = key is { Zone: 0, OriginalTarget: null } ? _externalOfHost : _external;
         if (key.Zone == DefaultZone || key.Zone is 0 or ServiceLayout.ServiceZone)
-            key = key with { Source = LimitExternalAddress(key.Source, at), Target = LimitExternalAddress(key.Target, at) };
+            key = key with { Source = LimitExternalAddress(key.Source, external, at), Target = LimitExternalAddress(key.Target, external, at) };
         if (_sums.Count >= MaxKeys && !_sums.ContainsKey(key))
         {
             RecordLoss(TrafficLossKind.Flows, Math.Max(1, counts.Connections));
             return;
         }
         ref var sum = ref CollectionsMarshal.GetValueRefOrAddDefault(_sums, key, out var isKnown);
-        sum = new ConnectionSum(isKnown && sum.First < at ? sum.First : at, sum.Last > at ? sum.Last : at, sum.Counts.PlusConcurrent(counts));
+        sum = new ConnectionSum(isKnown && sum.First < at ? sum.First : at, sum.Last > at ? sum.Last : at, sum.Counts.PlusConcurrent(counts),
+            TcpStatistics.Sum(sum.Tcp, statistics));
     }
 
     /// <summary>Notes a loss: traffic that is missing from the flow records, or only estimated.</summary>
@@ -65,7 +74,7 @@ internal sealed class ConnectionSums(NodeName node, TimeProvider time)
         return losses;
     }
 
-    private IpAddress LimitExternalAddress(IpAddress address, DateTimeOffset at)
+    private IpAddress LimitExternalAddress(IpAddress address, HashSet<IpAddress> external, DateTimeOffset at)
     {
         foreach (var cidr in InternalCidrs)
         {
@@ -76,9 +85,10 @@ internal sealed class ConnectionSums(NodeName node, TimeProvider time)
         {
             _minute = minute;
             _external.Clear();
+            _externalOfHost.Clear();
         }
-        if (_external.Count < MaxExternalAddresses)
-            _external.Add(address);
-        return _external.Contains(address) ? address : address.IsV6 ? IpAddress.V6(0) : IpAddress.V4(0);
+        if (external.Count < MaxExternalAddresses)
+            external.Add(address);
+        return external.Contains(address) ? address : address.IsV6 ? IpAddress.V6(0) : IpAddress.V4(0);
     }
 }

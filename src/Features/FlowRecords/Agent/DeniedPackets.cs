@@ -8,7 +8,7 @@ namespace Fabric.FlowRecords.Agent;
 /// <summary>Counts the packets that policies drop, from rate-limited copies (packet-ins), because conntrack never has their connections.</summary>
 /// <remarks><see cref="Enqueue"/> may be called on any thread, the rest on one at a time.</remarks>
 /// <param name="meterDrops">Reads how many copies the datapath's meter has dropped; null if that fails.</param>
-internal sealed class DeniedPackets(ConnectionSums sums, Func<CancellationToken, Task<ulong?>> meterDrops, TimeProvider time)
+internal sealed class DeniedPackets(ConnectionSums sums, ConnectionIndex index, Func<CancellationToken, Task<ulong?>> meterDrops, TimeProvider time)
 {
     private const int MaxQueued = 4096, MaxAttempts = 16_384;
 
@@ -21,6 +21,9 @@ internal sealed class DeniedPackets(ConnectionSums sums, Func<CancellationToken,
     private ulong? _meterDrops;
     private bool _isMeterDue = true;
     private int _overflow;
+
+    /// <summary>Whether the meter dropped copies when it was last read.</summary>
+    public bool IsLosing { get; private set; }
 
     public void Enqueue(PacketIn packet)
     {
@@ -36,6 +39,7 @@ internal sealed class DeniedPackets(ConnectionSums sums, Func<CancellationToken,
                 continue;
             var key = new ConnectionKey(dropped.Zone, c.Protocol, c.Source, c.Target, c.Port)
                 { DropDirection = dropped.Direction, Frontend = dropped.Frontend };
+            index.Add(key, dropped.SourcePort);
             sums.Add(key, new TrafficCounts(IsNewAttempt(dropped, copy.At) ? 1 : 0, 0, 1, dropped.Bytes), copy.At);
             _isMeterDue = true;
         }
@@ -52,7 +56,7 @@ internal sealed class DeniedPackets(ConnectionSums sums, Func<CancellationToken,
         var lost = _meterDrops is not { } before ? 0 : dropped >= before ? dropped - before : dropped;
         if (lost > 0)
             sums.RecordLoss(TrafficLossKind.Denied, (long)lost);
-        (_meterDrops, _isMeterDue) = (dropped, lost > 0);
+        (_meterDrops, _isMeterDue, IsLosing) = (dropped, lost > 0, lost > 0);
     }
 
     private bool IsNewAttempt(DroppedPacket packet, DateTimeOffset at)

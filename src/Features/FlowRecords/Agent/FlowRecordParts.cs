@@ -24,6 +24,7 @@ internal static class FlowRecordParts
         if (options.MetricsAddress is not null)
         {
             services.AddSingleton<TrafficMetrics>().AddSingleton<ITrafficListener>(s => s.GetRequiredService<TrafficMetrics>())
+                .AddSingleton<INetworkErrorListener>(s => s.GetRequiredService<TrafficMetrics>())
                 .AddSingleton<IMetricSource>(s => s.GetRequiredService<TrafficMetrics>());
         }
         if (!records.Exports.IsEmpty)

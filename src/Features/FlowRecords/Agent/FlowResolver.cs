@@ -55,8 +55,9 @@ internal sealed class FlowResolver(NodeName node, ImmutableArray<Cidr> notMasque
         {
             var outcomes = key.Outcome is { } outcome ? TrafficOutcomes.Of(outcome, new OutcomeCount(sum.Counts.Connections, sum.First, sum.Last)) : default;
             var counts = key.Outcome is null ? sum.Counts : default;
-            if (Resolve(key, sum with { Counts = counts }, bridge) is { } flow && sum.Counts != default)
-                yield return new TrafficRecord(sum.First, sum.Last, node, snapshot.State.Ordering, flow, counts) { Outcomes = outcomes };
+            var hasNews = sum.Counts != default || sum.Tcp is not null || key.Outcome is not null;
+            if (Resolve(key, sum with { Counts = counts }, bridge) is { } flow && hasNews)
+                yield return new TrafficRecord(sum.First, sum.Last, node, snapshot.State.Ordering, flow, counts) { Outcomes = outcomes, Tcp = sum.Tcp };
         }
     }
 
@@ -77,8 +78,8 @@ internal sealed class FlowResolver(NodeName node, ImmutableArray<Cidr> notMasque
             return null;
         if (record.Flow.Lookup is not null || !IsTranslatedByHost(record.Flow))
             return record;
-        return record.Outcomes.Failed is > 0 and var failed
-            ? record with { Counts = new TrafficCounts(failed), Outcomes = record.Outcomes with { Established = null } }
+        return record.Outcomes.Failed > 0
+            ? record with { Counts = new TrafficCounts(record.Outcomes.FailedToConnect), Outcomes = record.Outcomes with { Established = null } }
             : null;
     }
 
@@ -130,16 +131,21 @@ internal sealed class FlowResolver(NodeName node, ImmutableArray<Cidr> notMasque
         {
             if (IsLocalPod(flow.Source))
                 _translatedByHost[(address, key.Protocol, port)] = sum.Last;
-            if (key.TranslatedSource is not { } masqueraded || flow.Target.Kind != TrafficEndKind.Pod)
+            if (flow.Target.Kind != TrafficEndKind.Pod)
+                return IsLocalPod(flow.Source) || IsHost(flow.Source) && !ServicePortal.Subnet(key.Target.IsV6).Contains(key.Target);
+            if (key.TranslatedSource is null && !IsHost(flow.Source))
                 return IsLocalPod(flow.Source);
-            _masqueradedByHost[TupleOf(flow) with { Source = masqueraded }] = sum.Last;
+            _masqueradedByHost[TupleOf(flow) with { Source = key.TranslatedSource ?? key.Source }] = sum.Last;
             return true;
         }
+        // The bridge has the host's connections to the pods of other address pools, and to the other addresses of its own Services.
+        if (key.Zone == 0)
+            return flow.Source.Kind != TrafficEndKind.Pod && flow.Target.Kind != TrafficEndKind.Pod && !IsServedByBridge(key, flow);
         // The legs from the pod to kube-proxy, and from kube-proxy back to the bridge.
         var isHostLeg = IsLocalPod(flow.Source) && ((key.Mark & s_fromGateway) != 0
             || !key.IsUntranslated && _translatedByHost.ContainsKey((key.Target, key.Protocol, key.Port)));
         return (key.Mark & s_toService) == 0 && !isHostLeg
-            && (IsLocalPod(flow.Source) || IsLocalPod(flow.Target) || flow.Source.Node == node && flow.Target.Kind == TrafficEndKind.Pod);
+            && (IsLocalPod(flow.Source) || IsLocalPod(flow.Target) || flow.Source.Node == node && (flow.Target.Kind == TrafficEndKind.Pod || IsOfSocket(key)));
     }
 
     private TrafficFlow? WithVerdicts(TrafficFlow flow, ConnectionKey key, TrafficCounts counts, NetworkName? from)
@@ -176,6 +182,13 @@ internal sealed class FlowResolver(NodeName node, ImmutableArray<Cidr> notMasque
 
     private TrafficEnd Find(NetworkName? network, IpAddress address) =>
         _snapshot.Pods.GetValueOrDefault((network, address)) ?? _addresses.Find(network, address);
+
+    private static bool IsOfSocket(ConnectionKey key) => key.Outcome is { } outcome && TrafficOutcomes.IsFromSocket(outcome);
+
+    private bool IsServedByBridge(ConnectionKey key, TrafficFlow flow) => _snapshot.State.ProxyScope == ServiceScope.All
+        && flow.Target.Kind == TrafficEndKind.External && _frontends.Find(key.Target, key.Protocol, key.Port).Name is not null;
+
+    private bool IsHost(TrafficEnd end) => end.Kind == TrafficEndKind.Node && end.Node == node;
 
     private bool IsLocalPod(TrafficEnd end) => end.Kind == TrafficEndKind.Pod && end.Node == node;
 

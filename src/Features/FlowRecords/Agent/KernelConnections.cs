@@ -8,7 +8,7 @@ using Fabric.Services;
 namespace Fabric.FlowRecords.Agent;
 
 /// <summary>
-/// Counts the connections in the kernel's conntrack table: those of the kernel datapath, and those that the host translates. One thread at a time.
+/// Counts the connections in the kernel's conntrack table: those of the kernel datapath, the host's own, and those that it translates. One thread at a time.
 /// </summary>
 /// <remarks>
 /// Each new connection is counted from its event, however short it is. Packets and bytes come from dumps and from the destroy event, each of which adds
@@ -36,6 +36,8 @@ internal sealed class KernelConnections(ConnectionSums sums, OutcomeHints hints,
 
     /// <summary>False if the host has turned conntrack events off. Dumps then count the connections, and miss the shortest.</summary>
     public bool HasEvents { get; private set; } = true;
+
+    public HostTraffic Host { get; set; } = HostTraffic.None;
 
     /// <returns>The number of events.</returns>
     public int ReadEvents()
@@ -124,6 +126,8 @@ internal sealed class KernelConnections(ConnectionSums sums, OutcomeHints hints,
         if (KeyOf(report) is not { } key)
             return;
         var (id, counts) = (IdOf(report), new TrafficCounts(0, report.IsEstablished ? 1 : 0));
+        if (report.IsEstablished || !report.HasReply || !HasEvents)
+            hints.Connections.Add(key, report.Entry.Original.SourcePort);
         // Closed connections may use only half of the capacity, to leave space for long-lived ones.
         if (_tracked.TryGetValue(id, out var lastDump) || _tracked.Count < (report.IsEstablished ? MaxTracked : MaxTracked / 2))
         {
@@ -141,23 +145,24 @@ internal sealed class KernelConnections(ConnectionSums sums, OutcomeHints hints,
         else if (!report.IsEstablished)
             _attempts.OnUnreplied(id, key, report.Entry.Original.SourcePort, isReset: report.Replied.Packets > 0, _now);
         // Even an idle host entry identifies which of the bridge's entries are for a Service.
-        if (counts != default || key.Zone == 0)
+        if (counts != default || key is { Zone: 0, OriginalTarget: not null })
             sums.Add(key, counts, _now);
     }
 
-    /// <returns>Null for the host's own connections, unless it has translated their destination.</returns>
-    private static ConnectionKey? KeyOf(ConntrackReport report)
+    /// <returns>Null for a connection that is recorded from another entry, or not at all.</returns>
+    private ConnectionKey? KeyOf(ConntrackReport report)
     {
         var (zone, protocol, original, reply) = report.Entry;
         var isTranslated = !original.Destination.Equals(reply.Source) || original.DestinationPort != reply.SourcePort;
-        if (zone == 0 && !isTranslated || zone == ServiceLayout.MasqueradeZone)
+        if (zone == ServiceLayout.MasqueradeZone)
             return null;
-        return new ConnectionKey(zone, protocol, IpAddress.From(original.Source), IpAddress.From(reply.Source), reply.SourcePort)
+        var key = new ConnectionKey(zone, protocol, IpAddress.From(original.Source), IpAddress.From(reply.Source), reply.SourcePort)
         {
             OriginalTarget = isTranslated ? (IpAddress.From(original.Destination), original.DestinationPort) : null,
             TranslatedSource = original.Source.Equals(reply.Destination) ? null : IpAddress.From(reply.Destination),
             Mark = zone == 0 ? 0 : report.Mark,
         };
+        return zone != 0 || isTranslated || Host.Includes(key) ? key : null;
     }
 
     /// <summary>Whether the server answered. SCTP needs the ASSURED flag, because conntrack counts an abort as a reply.</summary>

@@ -1,3 +1,4 @@
+using System.Text.Json;
 using Fabric.Agent.Endpoints;
 using Fabric.Messages;
 using Fabric.Policy;
@@ -6,7 +7,7 @@ using Prometheus;
 namespace Fabric.FlowRecords.Agent;
 
 /// <summary>Metrics of the traffic by namespace and verdict, and of the traffic that is missing from the flow records. Lives on the event loop.</summary>
-internal sealed class TrafficMetrics(NodeMetrics metrics) : ITrafficListener, IMetricSource
+internal sealed class TrafficMetrics(NodeMetrics metrics) : ITrafficListener, INetworkErrorListener, IMetricSource
 {
     /// <summary>The limit for each metric. Further pairs of namespaces are counted as <see cref="Other"/>.</summary>
     public const int MaxSeries = 500;
@@ -25,6 +26,20 @@ internal sealed class TrafficMetrics(NodeMetrics metrics) : ITrafficListener, IM
     private Counter Outcomes => metrics.Counter("fabric_traffic_outcomes_total", "Outcomes of the connection attempts that this node's policies allowed.",
         "direction", "source_namespace", "target_namespace", "outcome");
 
+    private Counter Segments => metrics.Counter("fabric_traffic_tcp_segments_total", "TCP segments that this node's clients sent. A busy node has a sample.",
+        "direction", "source_namespace", "target_namespace");
+
+    private Counter Retransmissions => metrics.Counter("fabric_traffic_tcp_retransmissions_total", "The retransmissions among those segments.",
+        "direction", "source_namespace", "target_namespace");
+
+    private Counter RoundTrips => metrics.Counter("fabric_traffic_tcp_round_trips_total", "Samples of the round-trip time, from this node's clients.",
+        "direction", "source_namespace", "target_namespace");
+
+    private Counter RoundTripTime => metrics.Counter("fabric_traffic_tcp_round_trip_seconds_total", "The sum of those samples.",
+        "direction", "source_namespace", "target_namespace");
+
+    private Counter Errors => metrics.Counter("fabric_network_errors_total", "Errors in the network stacks of the node and its pods.", "owner", "kind");
+
     private Counter Lost => metrics.Counter("fabric_flow_records_lost_total", "Events, packets and connections missing from the flow records.", "kind");
 
     public void Add(IReadOnlyCollection<TrafficRecord> records, IReadOnlyCollection<TrafficLoss> losses)
@@ -39,6 +54,8 @@ internal sealed class TrafficMetrics(NodeMetrics metrics) : ITrafficListener, IM
                 : [direction, Other, Other, EnumNames.Of(verdict)];
             Connections.WithLabels(labels).Inc(group.Sum(r => r.Counts.Connections));
             Bytes.WithLabels(labels).Inc(group.Sum(r => r.Counts.TotalBytes));
+            if (group.Select(r => r.Tcp).Aggregate(TcpStatistics.Sum) is { } tcp)
+                Add(tcp, labels[..3]);
             foreach (var outcome in group.SelectMany(r => r.Outcomes.Entries()).GroupBy(o => o.Outcome, o => o.Attempts.Count))
                 Outcomes.WithLabels(labels[0], labels[1], labels[2], TrafficOutcomes.NameOf(outcome.Key)).Inc(outcome.Sum());
         }
@@ -46,13 +63,27 @@ internal sealed class TrafficMetrics(NodeMetrics metrics) : ITrafficListener, IM
             Lost.WithLabels(EnumNames.Of(loss.Kind)).Inc(loss.Count);
     }
 
+    public void Add(IReadOnlyCollection<NetworkError> errors)
+    {
+        foreach (var error in errors)
+            Errors.WithLabels(error.Address is null ? "node" : "pod", JsonNamingPolicy.CamelCase.ConvertName($"{error.Kind}")).Inc(error.Count);
+    }
+
     public Task CollectAsync(NodeMetrics all, AgentStatus status, CancellationToken cancellationToken)
     {
         // Publish the counters at 0, because Prometheus' rate() would miss the first increase of a series that did not exist before.
         foreach (var kind in (TrafficLossKind[])[TrafficLossKind.Events, TrafficLossKind.Denied, TrafficLossKind.Flows])
             Lost.WithLabels(EnumNames.Of(kind)).Publish();
-        _ = (Connections, Bytes, Outcomes);
+        _ = (Connections, Bytes, Outcomes, Segments, Retransmissions, RoundTrips, RoundTripTime, Errors);
         return Task.CompletedTask;
+    }
+
+    private void Add(TcpStatistics tcp, string[] labels)
+    {
+        Segments.WithLabels(labels).Inc(tcp.Segments);
+        Retransmissions.WithLabels(labels).Inc(tcp.Retransmissions);
+        RoundTrips.WithLabels(labels).Inc(tcp.Replies?.Count ?? 0);
+        RoundTripTime.WithLabels(labels).Inc(tcp.RoundTripMicroseconds / 1e6);
     }
 
     /// <summary>The direction as seen from the recording node. Both nodes count a connection between them: one as egress, the other as ingress.</summary>

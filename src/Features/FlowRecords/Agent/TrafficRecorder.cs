@@ -47,6 +47,9 @@ internal sealed class TrafficRecorder : IAgentPart, IStatusSource, IConnectionRe
     private readonly Func<NodeSnapshot> _snapshot;
     private readonly FlowNamer _namer;
     private readonly ITrafficListener[] _listeners;
+    private readonly INetworkErrorListener[] _errorListeners;
+    private readonly int _agentPort;
+    private readonly SocketMonitor _sockets;
     private readonly TimeProvider _time;
     private readonly ConnectionSums _sums;
     private readonly KernelConnections _kernel;
@@ -65,13 +68,17 @@ internal sealed class TrafficRecorder : IAgentPart, IStatusSource, IConnectionRe
     private bool _isRunning;
 
     public TrafficRecorder(NodeOptions options, Func<NodeState> state, Func<NodeSnapshot> snapshot, OvsSwitch ovs, FlowNamer namer,
-        IEnumerable<ITrafficListener> listeners, LookupFailures lookups, TimeProvider time, ILogger<TrafficRecorder> log)
+        IEnumerable<ITrafficListener> listeners, IEnumerable<INetworkErrorListener> errorListeners, LookupFailures lookups, TimeProvider time,
+        ILogger<TrafficRecorder> log)
     {
         (_node, _state, _snapshot, _namer, _listeners, _time) = (options.NodeName, state, snapshot, namer, [.. listeners], time);
         (_sums, _lookups) = (new ConnectionSums(_node, time), lookups);
         _kernel = new KernelConnections(_sums, _hints, new Sysctl(options.SysctlDir), options.FlowRecords!.MaxEvents, time);
-        _denied = new DeniedPackets(_sums, token => MeterDropsAsync(ovs, token), time);
-        _collector = new ConnectionCollector(_kernel, new UserspaceConnections(_sums, _hints, options.OvsRunDir, time), _denied, time);
+        (_errorListeners, _agentPort) = ([.. errorListeners], options.RemotingAddress?.Port ?? NodeOptions.RemotingPort);
+        var observations = new SocketObservations(_sums, _hints.Connections);
+        _sockets = new SocketMonitor(observations, _hints.Errors, time);
+        _denied = new DeniedPackets(_sums, _hints.Connections, token => MeterDropsAsync(ovs, token), time);
+        _collector = new ConnectionCollector(_kernel, new UserspaceConnections(_sums, _hints, options.OvsRunDir, time), _denied, _sockets, observations, time);
         _resolver = new FlowResolver(_node, options.NoMasqueradeCidrs);
         _store = new TrafficStore(Path.Combine(options.StateDir, TrafficFile.Name), _node, options.FlowRecords!.Retention, time, log);
         ovs.PacketReceived += _denied.Enqueue;
@@ -82,7 +89,7 @@ internal sealed class TrafficRecorder : IAgentPart, IStatusSource, IConnectionRe
     public uint Sampling => _kernel.Sampling;
 
     public AgentStatus AddTo(AgentStatus status) => status.WithConditions(
-        (_collector.Fault ?? _store.Fault) is { } fault ? $"flow records are incomplete: {fault}" : null,
+        (_collector.Fault ?? _store.Fault ?? _sockets.Fault) is { } fault ? $"flow records are incomplete: {fault}" : null,
         Sampling > 1 ? $"flow records are estimated from 1 in {Sampling} conntrack events: raise --flow-records-rate for exact counts" : null);
 
     public async Task RunAsync(CancellationToken cancellationToken)
@@ -139,6 +146,7 @@ internal sealed class TrafficRecorder : IAgentPart, IStatusSource, IConnectionRe
 
     public void Dispose()
     {
+        _sockets.Dispose();
         _kernel.Dispose();
         _store.Dispose();
     }
@@ -156,11 +164,14 @@ internal sealed class TrafficRecorder : IAgentPart, IStatusSource, IConnectionRe
                 _sums.DefaultZone = bridge.ConntrackZone;
                 _sums.InternalCidrs = [.. bridge.ClusterCidrs, .. bridge.ServiceCidrs ?? [], ServicePortal.Subnet(false), ServicePortal.Subnet(true)];
             }
+            _kernel.Host = _kernel.Host.Update(state, _agentPort);
             _hints.ProcessQueue(_time.GetUtcNow());
             CountLookupFailures();
             // A client that disconnects must not abort a conntrack dump, because its first part would then be counted twice.
             var stepToken = isQuery ? CancellationToken.None : cancellationToken;
             var events = await Task.Run(() => _collector.CollectAsync(state, isQuery, stepToken), stepToken);
+            if (_hints.Errors.TakeDue(_time.GetUtcNow(), isQuery) is [_, ..] errors)
+                Array.ForEach(_errorListeners, listener => listener.Add(errors));
             if (!_sums.IsEmpty && _snapshot() is var snapshot)
                 await Task.Run(() => Resolve(snapshot), CancellationToken.None);
             if (isQuery || _flushedAt is not { } flushed || _time.GetElapsedTime(flushed) >= s_flushInterval)

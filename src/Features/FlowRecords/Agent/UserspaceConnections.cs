@@ -64,6 +64,8 @@ internal sealed class UserspaceConnections(ConnectionSums sums, OutcomeHints hin
             OriginalTarget = requested != target || c.TargetPort != entry.ResponderPort ? (requested, c.TargetPort) : null,
             Mark = entry.Mark,
         };
+        if (isNew || isOpen || entry.Handshake == TcpHandshake.Pending)
+            hints.Connections.Add(key, entry.SourcePort);
         if (isNew || isOpen)
             sums.Add(key, new TrafficCounts(isNew ? 1 : 0, isOpen ? 1 : 0), now);
         if (isNew && (c.Protocol == PortRange.Tcp || !(now - _dumpedAt > s_maxDecidableAge)))

@@ -42,7 +42,7 @@ internal sealed class LiveTraffic(Func<DateTimeOffset, CancellationToken, Task<C
             Records =
             [
                 .. current.Records.Select(r => previous.TryGetValue(r.Flow, out var old)
-                        ? r with { First = old.Last, Counts = r.Counts.IncreaseSince(old.Counts), Outcomes = r.Outcomes.IncreaseSince(old.Outcomes) } : r)
+                        ? Increase(r, old) : r)
                     .Where(r => r.Counts.Connections > 0 || r.Counts.TotalPackets > 0 || r.Outcomes.Failed > 0),
             ],
             Losses = [.. current.Losses.Except(before.Losses)],
@@ -50,6 +50,12 @@ internal sealed class LiveTraffic(Func<DateTimeOffset, CancellationToken, Task<C
             Omitted = before.Omitted > 0 ? 0 : current.Omitted,
         };
     }
+
+    private static TrafficRecord Increase(TrafficRecord now, TrafficRecord old) => now with
+    {
+        First = old.Last, Counts = now.Counts.IncreaseSince(old.Counts), Outcomes = now.Outcomes.IncreaseSince(old.Outcomes),
+        Tcp = now.Tcp?.IncreaseSince(old.Tcp),
+    };
 
     /// <summary>The start of a new query window. A minute early, because a node's clock may be behind.</summary>
     private DateTimeOffset StartOfWindow() => time.GetUtcNow().AddMinutes(-1);

@@ -22,7 +22,7 @@ internal sealed class ObserveCommand(CommonOptions common)
     private readonly Option<string?> _until = new("--until") { Description = "The end of the time range. Default: now", HelpName = "WHEN" };
     private readonly Option<string?> _top = new("--top") { Description = "Show the top talkers, summed by these groups", HelpName = "workloads|pods|namespaces|nodes" };
     private readonly Option<bool> _failed =
-        new("--failed") { Description = "Only flows with denied, refused, unanswered or unreachable attempts, or DNS errors" };
+        new("--failed") { Description = "Only flows with denied or failed attempts, connections that failed later, or DNS errors" };
 
     private readonly Option<bool> _why = new("--why") { Description = "Show the events that led to the verdict of the newest matching record" };
     private readonly Option<int?> _limit = new("--limit") { Description = $"The row limit. Default: {DefaultRows} in a table, all in JSON", HelpName = "N" };

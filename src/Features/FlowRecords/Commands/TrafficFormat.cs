@@ -22,6 +22,20 @@ internal static class TrafficFormat
     /// <returns>Null if the datapath does not count bytes.</returns>
     public static string? Bytes(TrafficCounts counts) => counts.TotalPackets == 0 ? null : Humanize.Bytes(counts.TotalBytes);
 
+    /// <summary>The mean round-trip time, and the share of retransmitted segments if there are any: <c>0.4 ms, 2.5 % resent</c>.</summary>
+    /// <returns>Null if no socket of the flow was read.</returns>
+    public static string? Tcp(TcpStatistics? tcp)
+    {
+        string?[] parts =
+        [
+            tcp?.MeanRoundTrip is { } time ? string.Create(CultureInfo.InvariantCulture, $"{time.TotalMilliseconds:0.0} ms") : null,
+            tcp is { Retransmissions: > 0, Segments: > 0 }
+                ? string.Create(CultureInfo.InvariantCulture, $"{100.0 * tcp.Retransmissions / tcp.Segments:0.#} % resent")
+                : null,
+        ];
+        return string.Join(", ", parts.OfType<string>()) is { Length: > 0 } text ? text : null;
+    }
+
     public static string Number(long count) => count.ToString(CultureInfo.InvariantCulture);
 
     /// <summary>The verdict to display. An allowed flow with failed attempts must not look healthy.</summary>
@@ -30,7 +44,7 @@ internal static class TrafficFormat
     /// <summary>The failed attempts and the deciding rule: <c>3 refused, 1 unanswered; allowed by …</c>.</summary>
     public static string? Reason(TrafficRecord record)
     {
-        var failures = string.Join(", ", record.Outcomes.Entries().Where(o => o.Outcome != TrafficOutcome.Established)
+        var failures = string.Join(", ", record.Outcomes.Entries().Where(o => o.Outcome != TrafficOutcome.Established && o.Attempts.Count > 0)
             .Select(o => $"{Number(o.Attempts.Count)} {record.Flow.Lookup?.ToString() ?? TrafficOutcomes.NameOf(o.Outcome)}"));
         return failures.Length == 0 ? record.Flow.EffectiveDecision?.Reason
             : record.Flow.EffectiveDecision is { } rule ? $"{failures}; {rule.Reason}" : failures;

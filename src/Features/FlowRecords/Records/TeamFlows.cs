@@ -23,7 +23,7 @@ public sealed class TeamFlows(TeamScope team)
 
     /// <returns>One record for each flow, oldest first.</returns>
     public IEnumerable<TrafficRecord> Restrict(IEnumerable<TrafficRecord> records) => records.Where(Includes)
-        .Select(r => new TrafficRecord(r.First, r.Last, r.Node, r.Event, Restrict(r.Flow), r.Counts) { Outcomes = r.Outcomes })
+        .Select(r => new TrafficRecord(r.First, r.Last, r.Node, r.Event, Restrict(r.Flow), r.Counts) { Outcomes = r.Outcomes, Tcp = r.Tcp })
         .GroupBy(record => record.Flow, (_, group) => group.Aggregate((sum, next) => sum.Plus(next))).OrderBy(record => record.Last);
 
     public TrafficFlow Restrict(TrafficFlow flow)

@@ -10,6 +10,9 @@ public sealed record TrafficRecord(DateTimeOffset First, DateTimeOffset Last, No
 {
     public TrafficOutcomes Outcomes { get; init; }
 
+    /// <summary>Null for other protocols, and if no socket of the flow was read.</summary>
+    public TcpStatistics? Tcp { get; init; }
+
     /// <summary>Whether any attempt was denied or failed.</summary>
     [JsonIgnore]
     public bool HasFailed => Flow.Verdict == TrafficVerdict.Denied || Outcomes.Failed > 0;
@@ -18,7 +21,7 @@ public sealed record TrafficRecord(DateTimeOffset First, DateTimeOffset Last, No
     public TrafficRecord Plus(TrafficRecord other) => (other.Last > Last ? other : this) with
     {
         First = other.First < First ? other.First : First, Counts = Counts.Plus(other.Counts),
-        Outcomes = Outcomes.Plus(other.Outcomes),
+        Outcomes = Outcomes.Plus(other.Outcomes), Tcp = TcpStatistics.Sum(Tcp, other.Tcp),
     };
 }
 

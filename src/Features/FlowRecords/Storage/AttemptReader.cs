@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
 using Fabric.Actors;
 
 namespace Fabric.FlowRecords;
@@ -8,7 +9,16 @@ namespace Fabric.FlowRecords;
 public sealed record AttemptBucket(TrafficOutcome? Outcome, OutcomeCount Attempts);
 
 /// <summary>A flow's attempts over time.</summary>
-public sealed record FlowAttempts(TrafficFlow Flow, ImmutableArray<AttemptBucket> Buckets);
+/// <param name="SocketFailures">The outcomes that were read from sockets. They are separate, because earlier versions can't read their names.</param>
+public sealed record FlowAttempts(
+    TrafficFlow Flow, ImmutableArray<AttemptBucket> Buckets, ImmutableArray<AttemptBucket>? SocketFailures = null, ImmutableArray<TcpBucket>? Tcp = null)
+{
+    [JsonIgnore]
+    public IEnumerable<AttemptBucket> AllBuckets => Buckets.Concat(SocketFailures ?? []);
+}
+
+/// <summary>A flow's TCP statistics in one time bucket.</summary>
+public sealed record TcpBucket(DateTimeOffset First, DateTimeOffset Last, TcpStatistics Statistics);
 
 /// <summary>Reads flow records at the finest resolution that the file has, even while its agent is writing. Thread-safe.</summary>
 public static class AttemptReader
@@ -25,9 +35,10 @@ public static class AttemptReader
     {
         using var connection = TrafficFile.Open(path, isWriter: false);
         connection.Execute("BEGIN");
-        using SqliteStatement select = connection.PrepareOnce(Query(TrafficFile.HasOutcomes(connection), onlyFailed)),
+        using SqliteStatement select = connection.PrepareOnce(Query(TrafficFile.Has(connection, TrafficTable.Outcome), onlyFailed)),
             lookUp = connection.PrepareOnce("SELECT json FROM flow WHERE id = ?1");
         var (flows, buckets) = (new Dictionary<long, TrafficFlow?>(), new List<(long Flow, AttemptBucket Bucket)>());
+        var statistics = new List<(long Flow, TcpBucket Bucket)>();
         var (minutesFrom, end) = (connection.Query("SELECT minutes_from FROM meta"), until.ToUnixTimeSeconds() + MaxDelaySeconds);
         foreach (var (width, before) in new[] { (TrafficFile.Minute, end), (TrafficFile.Hour, Math.Min(end, minutesFrom)) })
         {
@@ -37,14 +48,24 @@ public static class AttemptReader
             {
                 cancellationToken.ThrowIfCancellationRequested();
                 var (id, outcome) = (select.Int64(1), (TrafficOutcome)select.Int64(2));
-                if (FlowOf(id) is not { } flow || !Enum.IsDefined(outcome) && flow.Verdict != TrafficVerdict.Denied)
+                if (FlowOf(id) is not { } flow)
                     continue;
                 var attempts = new OutcomeCount(select.Int64(3), TrafficReader.FromUnixMs(select.Int64(4)), TrafficReader.FromUnixMs(select.Int64(5)));
-                buckets.Add((id, new AttemptBucket(Enum.IsDefined(outcome) ? outcome : null, attempts)));
+                if ((int)outcome == LaterSuccesses.RepliesKind)
+                    statistics.Add((id, new TcpBucket(attempts.First, attempts.Last, new TcpStatistics { Replies = attempts })));
+                else if ((int)outcome == LaterSuccesses.EstablishedKind)
+                    buckets.Add((id, new AttemptBucket(TrafficOutcome.Established, attempts)));
+                else if (Enum.IsDefined(outcome) || flow.Verdict == TrafficVerdict.Denied)
+                    buckets.Add((id, new AttemptBucket(Enum.IsDefined(outcome) ? outcome : null, attempts)));
             }
             select.Reset();
+            var range = (width, TrafficFile.Floor(since.ToUnixTimeSeconds(), width), before);
+            var rows = onlyFailed ? [] : TcpTable.Read(connection, range, since.ToUnixTimeMilliseconds(), until.ToUnixTimeMilliseconds());
+            statistics.AddRange(rows.Where(row => FlowOf(row.Flow) is not null).Take(Math.Max(0, MaxBuckets - statistics.Count)));
         }
-        return ([.. buckets.GroupBy(row => row.Flow, row => row.Bucket).Select(group => new FlowAttempts(flows[group.Key]!, [.. group]))],
+        var (bucketsOf, statisticsOf) = (buckets.ToLookup(row => row.Flow, row => row.Bucket), statistics.ToLookup(row => row.Flow, row => row.Bucket));
+        var ids = bucketsOf.Select(group => group.Key).Union(statisticsOf.Select(group => group.Key));
+        return ([.. ids.Select(id => AttemptsOf(flows[id]!, bucketsOf[id], statisticsOf[id]))],
             buckets.Count == MaxBuckets ? buckets[^1].Bucket.Attempts.Last : null);
 
         TrafficFlow? FlowOf(long id)
@@ -65,12 +86,18 @@ public static class AttemptReader
         return TrafficReader.FromUnixMs(connection.Query("SELECT recorded_until FROM meta"));
     }
 
+    private static FlowAttempts AttemptsOf(TrafficFlow flow, IEnumerable<AttemptBucket> buckets, IEnumerable<TcpBucket> statistics)
+    {
+        var isFromSocket = buckets.ToLookup(bucket => bucket.Outcome is { } outcome && TrafficOutcomes.IsFromSocket(outcome));
+        return new FlowAttempts(flow, [.. isFromSocket[false]], [.. isFromSocket[true]], [.. statistics]);
+    }
+
     /// <summary>Builds the SQL query for attempts, newest first.</summary>
     /// <remarks>Denied attempts have no outcome rows, so they are read from the totals. Only denied and audited flows have an odd id.</remarks>
     private static string Query(bool hasOutcomes, bool onlyFailed)
     {
         const string Range = "width = ?1 AND start >= ?2 AND start < ?3 AND last >= ?4 AND first <= ?5";
-        var kinds = onlyFailed ? $"AND kind != {(int)TrafficOutcome.Established}" : "";
+        var kinds = onlyFailed ? $"AND kind != {(int)TrafficOutcome.Established} AND kind < {LaterSuccesses.EstablishedKind}" : "";
         var outcomes = hasOutcomes ? $"UNION ALL SELECT start, flow, kind, count, first, last FROM outcome WHERE {Range} {kinds}" : "";
         return $"SELECT start, flow, 0, connections, first, last FROM total WHERE {Range} AND flow & 1 {outcomes} ORDER BY start DESC";
     }

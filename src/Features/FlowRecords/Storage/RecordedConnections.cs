@@ -71,6 +71,8 @@ public static class RecordedConnections
     private static IEnumerable<ConnectionTuple> EvaluatedTuples(TrafficFlow flow)
     {
         var (source, target) = (flow.Source, flow.Target);
+        if (source.Kind != TrafficEndKind.Pod && target.Kind != TrafficEndKind.Pod && flow.Network is null)
+            yield break;
         // The unspecified address stands for many external ones.
         if (source.Address.Bits == 0 && flow.TranslatedSource is null || target.Address.Bits == 0 || flow.IsPolicyExempt)
             yield break;

@@ -19,7 +19,7 @@ public sealed class TrafficBuilder : IDisposable
         _connection.Execute("PRAGMA journal_mode = OFF");
         _flow = _connection.Prepare("INSERT OR IGNORE INTO flow VALUES(?1, 0, ?2)");
         _pod = _connection.Prepare("INSERT OR REPLACE INTO pod VALUES(?1, ?2, ?3, ?4)");
-        _tables = new[] { TrafficTable.Total, TrafficTable.Outcome, TrafficTable.MinuteCounts }.ToDictionary(table => table.Name, table =>
+        _tables = TrafficTable.OfFlows.Append(TrafficTable.MinuteCounts).ToDictionary(table => table.Name, table =>
             (table, _connection.Prepare($"INSERT OR REPLACE INTO {table.Name} VALUES({string.Join(", ", Enumerable.Repeat('?', table.Columns))})")));
         _connection.Execute("BEGIN");
     }
@@ -61,8 +61,8 @@ public sealed class TrafficBuilder : IDisposable
             INSERT OR IGNORE INTO outcome SELECT {Hour}, start - start % {Hour}, flow, kind, min(first), max(last), sum(count)
               FROM outcome WHERE width = {Minute} GROUP BY 2, 3, 4
             """,
-            $"DELETE FROM total WHERE width = {Minute} AND start < {minutesFrom}",
-            $"DELETE FROM outcome WHERE width = {Minute} AND start < {minutesFrom}",
+            TcpTable.SumHours,
+            .. TrafficTable.OfFlows.Select(table => $"DELETE FROM {table.Name} WHERE width = {Minute} AND start < {minutesFrom}"),
             $"UPDATE flow SET hour = {Floor(recordedUntil.ToUnixTimeSeconds(), Hour)}",
             $"UPDATE meta SET recorded_until = {recordedUntil.ToUnixTimeMilliseconds()}, minutes_from = {minutesFrom}",
             "COMMIT",

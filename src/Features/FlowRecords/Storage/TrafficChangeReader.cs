@@ -41,7 +41,7 @@ public sealed class TrafficChangeReader(string path)
         }
         var (first, last) = (Floor((from - MaxDelay).ToUnixTimeSeconds(), Minute), to.AddMilliseconds(-1).ToUnixTimeSeconds());
         var (minutes, hour) = ($"start BETWEEN {first} AND {last}", Floor(from.ToUnixTimeSeconds(), Hour));
-        foreach (var table in HasOutcomes(connection) ? [TrafficTable.Total, TrafficTable.Outcome] : new[] { TrafficTable.Total })
+        foreach (var table in TrafficTable.OfFlows.Where(table => Has(connection, table)))
         {
             ReadNumericRows(connection, table, $"width = {Minute} AND {minutes}", add);
             // Hourly sums can be recomputed from the minutes, unless the size limit has deleted those.

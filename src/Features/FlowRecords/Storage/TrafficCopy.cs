@@ -21,9 +21,11 @@ public static class TrafficCopy
             var hour = TrafficFile.Floor(since.ToUnixTimeSeconds(), TrafficFile.Hour);
             CopyPods(from, to, hour, redaction, path);
             var ids = CopyFlows(from, to, hour, redaction, path);
-            CopyNumericRows(from, to, $"total WHERE start >= {hour}", 12, (column, value) => column == 2 ? ids.GetValueOrDefault(value) : value);
-            if (TrafficFile.HasOutcomes(from))
-                CopyNumericRows(from, to, $"outcome WHERE start >= {hour}", 7, (column, value) => column == 2 ? ids.GetValueOrDefault(value) : value);
+            foreach (var table in TrafficTable.OfFlows.Where(table => TrafficFile.Has(from, table)))
+            {
+                CopyNumericRows(
+                    from, to, $"{table.Name} WHERE start >= {hour}", table.Columns, (column, value) => column == 2 ? ids.GetValueOrDefault(value) : value);
+            }
             CopyNumericRows(from, to, $"note WHERE start >= {hour}", 5, (_, value) => value);
             to.Execute("DELETE FROM meta");
             CopyNumericRows(from, to, "meta", 2, (_, value) => value);

@@ -72,7 +72,8 @@ public static class TrafficFile
 
     internal static bool HasPods(SqliteConnection connection) => connection.Query("SELECT count(*) FROM sqlite_schema WHERE name = 'pod'") > 0;
 
-    internal static bool HasOutcomes(SqliteConnection connection) => connection.Query("SELECT count(*) FROM sqlite_schema WHERE name = 'outcome'") > 0;
+    internal static bool Has(SqliteConnection connection, TrafficTable table) =>
+        connection.Query($"SELECT count(*) FROM sqlite_schema WHERE name = '{table.Name}'") > 0;
 
     private static void Prepare(SqliteConnection connection)
     {
@@ -91,6 +92,7 @@ public static class TrafficFile
                 PRIMARY KEY(width, start, flow, kind)) WITHOUT ROWID
             """);
         connection.Execute("CREATE TABLE IF NOT EXISTS pod(name TEXT PRIMARY KEY, first INTEGER, last INTEGER, json TEXT NOT NULL) WITHOUT ROWID");
+        connection.Execute(TcpTable.Create);
         connection.Execute("PRAGMA synchronous = NORMAL");
         connection.Execute("PRAGMA journal_size_limit = 4194304");
     }

@@ -47,7 +47,8 @@ public static class TrafficMerge
             var larger = (sent.Counts.Connections, sent.Counts.TotalBytes).CompareTo((received.Counts.Connections, received.Counts.TotalBytes)) > 0;
             var counted = larger && received.Flow.Verdict != TrafficVerdict.Denied ? sent : received;
             // Only the source's node knows of the attempts that were lost on the way.
-            return [Combine(sent, received, sent.Outcomes == default ? counted : counted with { Outcomes = sent.Outcomes })];
+            var outcomes = sent.Outcomes == default ? counted.Outcomes : sent.Outcomes with { Stalled = sent.Outcomes.Stalled ?? received.Outcomes.Stalled };
+            return [Combine(sent, received, counted with { Outcomes = outcomes, Tcp = TcpStatistics.Sum(sent.Tcp, received.Tcp) })];
         }
         if (targets.Length == 1)
             return sources.Select(sent => Combine(sent, targets[0], sent));

@@ -30,7 +30,7 @@ public static class TrafficReader
                 break;
             omitted--;
             if (flow.Bind(1, id).Step() && Decode(flow.Utf8(0), StoredTrafficJson.Default.TrafficFlow, path) is var found && query.Filter.MayMatch(found))
-                records.Add(new TrafficRecord(FromUnixMs(sum.First), FromUnixMs(sum.Last), node, sum.Event, found, sum.Counts) { Outcomes = sum.Outcomes });
+                records.Add(sum.ToRecord(node, found));
             flow.Reset();
         }
         var (losses, denials) = ReadLossesAndDenials(connection, node, since, until);
@@ -73,10 +73,15 @@ public static class TrafficReader
                 cancellationToken.ThrowIfCancellationRequested();
                 ref var sum = ref CollectionsMarshal.GetValueRefOrAddDefault(sums, select.Int64(0), out var isKnown);
                 var counts = new TrafficCounts(select.Int64(4), select.Int64(5), select.Int64(6), select.Int64(7), select.Int64(8), select.Int64(9));
-                sum = new FlowSum(isKnown ? sum.First : select.Int64(1), select.Int64(2), select.Int64(3), sum.Counts.Plus(counts), sum.Outcomes);
+                sum = new FlowSum(isKnown ? sum.First : select.Int64(1), select.Int64(2), select.Int64(3), sum.Counts.Plus(counts), sum.Outcomes, sum.Tcp);
             }
             select.Reset();
             AddOutcomes(connection, sums, (width, start, end), since, until);
+            foreach (var (flow, bucket) in TcpTable.Read(connection, (width, start, end), since, until))
+            {
+                if (sums.TryGetValue(flow, out var sum))
+                    sums[flow] = sum with { Tcp = TcpStatistics.Sum(sum.Tcp, bucket.Statistics) };
+            }
         }
         return sums;
 
@@ -86,7 +91,7 @@ public static class TrafficReader
     private static void AddOutcomes(
         SqliteConnection connection, Dictionary<long, FlowSum> sums, (long Width, long Start, long End) buckets, long since, long until)
     {
-        if (!HasOutcomes(connection))
+        if (!Has(connection, TrafficTable.Outcome))
             return;
         using var select = connection.PrepareOnce(
             "SELECT flow, kind, count, first, last FROM outcome WHERE width = ?1 AND start >= ?2 AND start < ?3 AND last >= ?4 AND first <= ?5");
@@ -131,5 +136,9 @@ public static class TrafficReader
 
     internal static DateTimeOffset FromUnixMs(long milliseconds) => DateTimeOffset.FromUnixTimeMilliseconds(milliseconds);
 
-    private readonly record struct FlowSum(long First, long Last, long Event, TrafficCounts Counts, TrafficOutcomes Outcomes);
+    private readonly record struct FlowSum(long First, long Last, long Event, TrafficCounts Counts, TrafficOutcomes Outcomes, TcpStatistics? Tcp)
+    {
+        public TrafficRecord ToRecord(NodeName node, TrafficFlow flow) =>
+            new(FromUnixMs(First), FromUnixMs(Last), node, Event, flow, Counts) { Outcomes = Outcomes, Tcp = Tcp };
+    }
 }

@@ -10,6 +10,9 @@ internal sealed record TrafficTable(string Name, int Columns, int KeyColumns)
     /// <summary>Each flow's connection attempts by outcome, by minute and by hour.</summary>
     public static TrafficTable Outcome { get; } = new("outcome", 7, 4);
 
+    /// <summary>The tables whose key begins with a bucket's width and start, and a flow. The files of earlier versions lack some.</summary>
+    public static IEnumerable<TrafficTable> OfFlows => [Total, Outcome, TcpTable.Table];
+
     /// <summary>Counts for each minute that belong to no single flow: the traffic that could not be recorded, by cause, and the denied connections.</summary>
     public static TrafficTable MinuteCounts { get; } = new("note", 5, 2);
 }

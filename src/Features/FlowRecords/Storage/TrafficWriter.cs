@@ -10,7 +10,8 @@ namespace Fabric.FlowRecords;
 public sealed class TrafficWriter : IDisposable
 {
     private readonly SqliteConnection _connection;
-    private readonly SqliteStatement _flow, _total, _outcome, _note, _pod, _recorded;
+    private readonly SqliteStatement _flow, _total, _outcome, _tcp, _note, _pod, _recorded;
+    private readonly LaterSuccesses _laterSuccesses = new();
 
     private TrafficWriter(SqliteConnection connection)
     {
@@ -24,6 +25,7 @@ public sealed class TrafficWriter : IDisposable
         _outcome = connection.Prepare("""
             INSERT INTO outcome VALUES(?1, ?2, ?3, ?4, ?5, ?6, ?7) ON CONFLICT DO UPDATE SET first = min(first, ?5), last = max(last, ?6), count = count + ?7
             """);
+        _tcp = connection.Prepare(TcpTable.Add);
         _note = connection.Prepare($"""
             INSERT INTO note VALUES(?1, ?2, ?3, ?4, ?5) ON CONFLICT DO UPDATE SET
               first = min(first, ?3), last = max(last, ?4), count = iif(kind = {(int)TrafficLossKind.Sampled}, max(count, ?5), count + ?5)
@@ -63,8 +65,9 @@ public sealed class TrafficWriter : IDisposable
             _pod.Bind(1, RecordedConnections.KeyOf(pod)).Bind(2, pod.First.ToUnixTimeMilliseconds()).Bind(3, pod.Last.ToUnixTimeMilliseconds())
                 .BindPinned(4, JsonSerializer.SerializeToUtf8Bytes(pod, PolicyResultJson.Default.RecordedPod)).Run();
         }
-        foreach (var record in records)
-            Add(record);
+        var batch = records.ToList();
+            batch.ForEach(_laterSuccesses.Observe);
+            batch.ForEach(Add);
         foreach (var loss in losses)
             InsertNote((int)loss.Kind, loss.First, loss.Last, loss.Count);
         _recorded.Bind(1, now.ToUnixTimeMilliseconds()).Run();
@@ -100,9 +103,12 @@ public sealed class TrafficWriter : IDisposable
             _total.Bind(1, width).Bind(2, Floor(second, width)).Bind(3, id).Bind(4, record.First.ToUnixTimeMilliseconds())
                 .Bind(5, record.Last.ToUnixTimeMilliseconds()).Bind(6, record.Event).Bind(7, counts.Connections).Bind(8, counts.Open)
                 .Bind(9, counts.Packets).Bind(10, counts.Bytes).Bind(11, counts.ReplyPackets).Bind(12, counts.ReplyBytes).Run();
-            foreach (var (outcome, attempts) in record.Outcomes.Entries())
+            if (record.Tcp is { } tcp)
+                TcpTable.Bind(_tcp.Bind(1, width).Bind(2, Floor(second, width)).Bind(3, id), record, tcp).Run();
+            var outcomes = record.Outcomes.Entries().Select(entry => ((int)entry.Outcome, entry.Attempts));
+            foreach (var (outcome, attempts) in width == Minute ? outcomes.Concat(_laterSuccesses.Find(record)) : outcomes)
             {
-                _outcome.Bind(1, width).Bind(2, Floor(second, width)).Bind(3, id).Bind(4, (long)outcome)
+                _outcome.Bind(1, width).Bind(2, Floor(second, width)).Bind(3, id).Bind(4, outcome)
                     .Bind(5, attempts.First.ToUnixTimeMilliseconds()).Bind(6, attempts.Last.ToUnixTimeMilliseconds()).Bind(7, attempts.Count).Run();
             }
         }
@@ -124,13 +130,13 @@ public sealed class TrafficWriter : IDisposable
     {
         InTransaction(() =>
         {
-            Run($"DELETE FROM total WHERE width = {Minute} AND start < ?1");
-            Run($"DELETE FROM outcome WHERE width = {Minute} AND start < ?1");
+            foreach (var table in TrafficTable.OfFlows)
+                Run($"DELETE FROM {table.Name} WHERE width = {Minute} AND start < ?1");
             Run("UPDATE meta SET minutes_from = max(minutes_from, ?1)");
             if (!includeHours)
                 return;
-            Run($"DELETE FROM total WHERE width = {Hour} AND start < ?1");
-            Run($"DELETE FROM outcome WHERE width = {Hour} AND start < ?1");
+            foreach (var table in TrafficTable.OfFlows)
+                Run($"DELETE FROM {table.Name} WHERE width = {Hour} AND start < ?1");
             Run("DELETE FROM flow WHERE hour < ?1");
             Run("DELETE FROM pod WHERE last < ?1 * 1000");
             Run("DELETE FROM note WHERE start < ?1");

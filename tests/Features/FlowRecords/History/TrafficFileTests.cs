@@ -44,6 +44,35 @@ public sealed class TrafficFileTests : IDisposable
     }
 
     [Fact]
+    public void Tcp_statistics_are_summed_and_survive_a_copy()
+    {
+        var tcp = new TcpStatistics
+        {
+            Replies = new OutcomeCount(1, Noon, Noon), RoundTripMicroseconds = 2, MaxRoundTripMicroseconds = 3, Segments = 4, Retransmissions = 5,
+            LargeStalls = 6, ReplyGaps = 7, ZeroWindows = 8, IdleFailures = 9, IdleMilliseconds = 10, WaitMilliseconds = 11, Silent = 12, LateResets = 13,
+        };
+        Write([Record(Direct) with { Tcp = tcp }, Record(Direct, at: Noon.AddSeconds(9)) with { Tcp = tcp with { Replies = null } }]);
+        var copy = Path.Combine(_folder.FullName, "copy.db");
+        TrafficCopy.Write(File, copy, Noon, redaction: null);
+
+        var read = Assert.Single(TrafficReader.Read(copy, A, new TrafficQuery(Noon, null, TrafficFilter.All), default).Records).Tcp;
+
+        Assert.Equal(TcpStatistics.Sum(tcp, tcp with { Replies = null }), read);
+        Assert.Equal((3, 8), (read!.MaxRoundTripMicroseconds, read.Segments));
+    }
+
+    [Fact]
+    public void Outcomes_that_earlier_versions_lack_are_read_apart_from_the_others()
+    {
+        var count = new OutcomeCount(1, Noon, Noon);
+        Write([Record(Direct) with { Outcomes = new TrafficOutcomes { Refused = count, Reset = count } }]);
+
+        var flow = Assert.Single(AttemptReader.Read(File, Noon, Noon.AddHours(1), onlyFailed: true, _ => true, default).Flows);
+
+        Assert.Equal((TrafficOutcome.Refused, TrafficOutcome.Reset), (flow.Buckets.Single().Outcome, flow.SocketFailures!.Value.Single().Outcome));
+    }
+
+    [Fact]
     public void The_limit_keeps_denied_flows_and_the_largest()
     {
         Write([.. Enumerable.Range(1, 5).Select(n => Record(Direct with { Port = (ushort)n }, n)), Record(Direct with { Ingress = Denial })]);

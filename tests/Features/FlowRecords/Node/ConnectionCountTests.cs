@@ -46,7 +46,7 @@ public sealed class ConnectionCountTests
     public async Task A_repeated_SYN_is_no_new_attempt_and_the_meters_drops_are_a_loss()
     {
         ulong dropped = 500;
-        var denied = new DeniedPackets(_sums, _ => Task.FromResult<ulong?>(dropped), _time);
+        var denied = new DeniedPackets(_sums, new ConnectionIndex(), _ => Task.FromResult<ulong?>(dropped), _time);
         await denied.CountLossesAsync(default);
         foreach (var (seconds, port) in new[] { (0, 40000), (1, 40000), (0, 40001), (64, 40000), (32, 40000), (300, 40000) })
         {

@@ -73,7 +73,7 @@ internal sealed class IpfixEncoder(uint domain)
         Name(104, r => r.Flow.Source.Node?.Value), // sourceNodeName
         Name(105, r => r.Flow.Target.Node?.Value), // destinationNodeName
         Name(109, r => r.Flow.Service?.Name), // destinationServicePortName
-        Number(133, 8, r => r.Outcomes.Failed), // droppedPacketDeltaCount: the first packet of each failed attempt
+        Number(133, 8, r => r.Outcomes.Failed), // droppedPacketDeltaCount: one packet for each failed attempt or connection
     ];
 
     private static Field Number(int id, int length, Func<TrafficRecord, long> value) => new(id, length, record => BigEndian((ulong)value(record), length));

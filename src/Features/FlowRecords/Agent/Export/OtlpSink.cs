@@ -69,6 +69,8 @@ internal sealed class OtlpSink : IFlowSink
             ("flow.network", flow.Network?.Value), ("flow.service", flow.Service?.ToString()), (OutboundSourceName.Otlp, flow.OutboundSource?.ToString()),
             ("flow.verdict", EnumNames.Of(flow.Verdict)), ("flow.policy", flow.EffectiveDecision?.Policy), ("flow.rule", flow.EffectiveDecision?.Rule),
             ("dns.question.name", flow.Lookup?.Name), ("error.type", flow.Lookup?.Error),
+            ("flow.tcp.segments", record.Tcp?.Segments), ("flow.tcp.retransmissions", record.Tcp?.Retransmissions),
+            ("flow.tcp.round_trip_seconds", record.Tcp?.MeanRoundTrip?.TotalSeconds),
             .. record.Outcomes.Entries().Select(o => ($"flow.outcome.{TrafficOutcomes.NameOf(o.Outcome)}", (object?)o.Attempts.Count)),
         ];
         return [.. all.Where(a => a.Value is not null).Select(a => KeyValuePair.Create(a.Name, a.Value))];

@@ -15,6 +15,17 @@ internal sealed class RecentMap<TValue>(int capacity, TimeSpan period)
             _current[key] = value;
     }
 
+    /// <summary>Sets an entry even if the map is full, at the expense of the oldest ones.</summary>
+    public void SetNewest(int key, TValue value)
+    {
+        if (_current.Count >= capacity)
+        {
+            (_previous, _current) = (_current, _previous);
+            _current.Clear();
+        }
+        _current[key] = value;
+    }
+
     public TValue? Get(int key) => _current.TryGetValue(key, out var value) ? value : _previous.GetValueOrDefault(key);
 
     public void Expire(DateTimeOffset now)

@@ -1,0 +1,96 @@
+using System.Text.Json.Serialization;
+using Fabric.Messages;
+
+namespace Fabric.FlowRecords;
+
+/// <summary>Errors of one kind that the network stack of a pod or a node reported within a period. Its JSON is a storage format.</summary>
+/// <param name="Address">An address of the pod; null for the node's own network.</param>
+public sealed record NetworkError(NetworkErrorKind Kind, IpAddress? Address, DateTimeOffset First, DateTimeOffset Last, long Count)
+{
+    /// <summary>The destination that the pod connected to, if the error concerns one.</summary>
+    public IpAddress? Peer { get; init; }
+
+    /// <summary>The server's port; 0 if it is not known.</summary>
+    public ushort Port { get; init; }
+
+    public long Limit { get; init; }
+
+    /// <summary>The source address of an ICMP error.</summary>
+    public IpAddress? Sender { get; init; }
+}
+
+[JsonConverter(typeof(JsonStringEnumConverter<NetworkErrorKind>))]
+public enum NetworkErrorKind
+{
+    /// <summary>A listening socket's queue was full. The limit is its backlog.</summary>
+    [JsonStringEnumMemberName("acceptQueueFull")]
+    AcceptQueueFull = 1,
+
+    /// <summary>Received data stayed unread for seconds.</summary>
+    [JsonStringEnumMemberName("notReading")]
+    NotReading,
+
+    /// <summary>Open connections to one peer used all source ports. The limit is their number.</summary>
+    [JsonStringEnumMemberName("sourcePortsOpen")]
+    SourcePortsOpen,
+
+    /// <summary>The same, mostly with connections in the state TIME_WAIT.</summary>
+    [JsonStringEnumMemberName("sourcePortsClosed")]
+    SourcePortsClosed,
+
+    /// <summary>There was no route to an IPv4 destination.</summary>
+    [JsonStringEnumMemberName("noRouteV4")]
+    NoRouteV4,
+
+    /// <summary>There was no route to an IPv6 destination.</summary>
+    [JsonStringEnumMemberName("noRouteV6")]
+    NoRouteV6,
+
+    /// <summary>A UDP socket's receive buffer was full.</summary>
+    [JsonStringEnumMemberName("datagramsDropped")]
+    DatagramsDropped,
+
+    /// <summary>TCP or UDP packets arrived with a wrong checksum.</summary>
+    [JsonStringEnumMemberName("badChecksum")]
+    BadChecksum,
+
+    /// <summary>The reverse path filter dropped packets.</summary>
+    [JsonStringEnumMemberName("reversePath")]
+    ReversePath,
+
+    /// <summary>Fragments could not be reassembled.</summary>
+    [JsonStringEnumMemberName("reassembly")]
+    Reassembly,
+
+    /// <summary>TCP ran out of memory.</summary>
+    [JsonStringEnumMemberName("socketMemory")]
+    SocketMemory,
+
+    /// <summary>A pod with a listening socket sent resets.</summary>
+    [JsonStringEnumMemberName("resetsSent")]
+    ResetsSent,
+
+    /// <summary>Connections were reset while the node was too busy to read each closed socket.</summary>
+    [JsonStringEnumMemberName("unsampledResets")]
+    UnsampledResets,
+
+    /// <summary>The sockets could not be read.</summary>
+    [JsonStringEnumMemberName("noSockets")]
+    NoSockets,
+
+    /// <summary>An attempt was answered by ICMP "network unreachable".</summary>
+    [JsonStringEnumMemberName("icmpNoRoute")]
+    IcmpNoRoute,
+
+    /// <summary>The same with "host unreachable" or "address unreachable".</summary>
+    [JsonStringEnumMemberName("icmpHostUnreachable")]
+    IcmpHostUnreachable,
+
+    /// <summary>The same with "port unreachable".</summary>
+    [JsonStringEnumMemberName("icmpPortUnreachable")]
+    IcmpPortUnreachable,
+
+    /// <summary>The same with "administratively prohibited".</summary>
+    [JsonStringEnumMemberName("icmpProhibited")]
+    IcmpProhibited,
+}
