@@ -31,8 +31,8 @@ public sealed class KnownPods : IKnownPods
     /// <summary>Called on the loop with the namespace and name of each deleted pod.</summary>
     public Action<string, string>? Deleted { get; set; }
 
-    /// <summary>Raised on the loop with the metadata of each pod that is new or has changed.</summary>
-    public event Action<ObjectMeta>? Received;
+    /// <summary>Raised on the loop with each pod that is new or has changed.</summary>
+    public event Action<PodObject>? Received;
 
     /// <summary>Raised when <see cref="All"/> has changed.</summary>
     public ChangeSignal CacheChanged => _pods.Changed;
@@ -52,7 +52,7 @@ public sealed class KnownPods : IKnownPods
     {
         var summary = PodSummary.Of(pod);
         Changed?.Invoke(summary);
-        Received?.Invoke(pod.Metadata);
+        Received?.Invoke(pod);
         return summary;
     }
 }

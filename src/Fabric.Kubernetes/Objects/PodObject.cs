@@ -10,7 +10,8 @@ public sealed record PodObject(ObjectMeta Metadata, PodSpec? Spec = null, PodSta
 }
 
 public sealed record PodSpec(
-    string? NodeName = null, bool? HostNetwork = null, ImmutableArray<PodContainer>? Containers = null, ImmutableArray<PodContainer>? InitContainers = null);
+    string? NodeName = null, bool? HostNetwork = null, ImmutableArray<PodContainer>? Containers = null, ImmutableArray<PodContainer>? InitContainers = null,
+    string? DnsPolicy = null, string? RuntimeClassName = null);
 
 /// <param name="RestartPolicy"><c>Always</c> makes an init container a sidecar.</param>
 public sealed record PodContainer(string? RestartPolicy = null, ImmutableArray<PodPort>? Ports = null);
@@ -20,6 +21,8 @@ public sealed record PodPort(int? ContainerPort = null, string? Name = null, str
 
 /// <param name="PodIPs">At most one of each family; the first is <paramref name="PodIP"/>.</param>
 /// <param name="StartTime">When the kubelet acknowledged the pod.</param>
-public sealed record PodStatus(string? Phase = null, string? PodIP = null, ImmutableArray<PodAddress>? PodIPs = null, DateTimeOffset? StartTime = null);
+public sealed record PodStatus(string? Phase = null, string? PodIP = null, ImmutableArray<PodAddress>? PodIPs = null, DateTimeOffset? StartTime = null,
+    string? Reason = null, ImmutableArray<PodCondition>? Conditions = null, ImmutableArray<ContainerStatus>? ContainerStatuses = null,
+    ImmutableArray<ContainerStatus>? InitContainerStatuses = null);
 
 public sealed record PodAddress(string? Ip = null);

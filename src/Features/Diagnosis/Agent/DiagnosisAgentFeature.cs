@@ -24,6 +24,7 @@ public sealed class DiagnosisAgentFeature : AgentFeature
     {
         services.AddPart(s => s.Create<EvidenceRecorder>((Func<CancellationToken, Task<FeatureJournalWriter>>)(token => OpenJournalAsync(s, token))))
             .AddSingleton<IFaultLog>(s => s.GetRequiredService<EvidenceRecorder>())
+            .AddSingleton<INetworkErrorListener>(s => s.GetRequiredService<EvidenceRecorder>())
             .AddStatus<EvidenceRecorder>().AddPart<ConntrackMonitor>().AddSingleton<IAdminRoutes, EvidenceServer>().AddSingleton<EchoProbes>()
             .AddPart(s => s.Create<PathMonitor>(new PathProbe(s.GetRequiredService<EchoProbes>().ProbeAsync, s.GetRequiredService<TimeProvider>())))
             .AddSingleton<ITrafficListener>(s => s.GetRequiredService<PathMonitor>())
@@ -38,8 +39,12 @@ public sealed class DiagnosisAgentFeature : AgentFeature
     {
         var (recorder, pods) = (s.GetRequiredService<EvidenceRecorder>(), s.GetRequiredService<KubernetesLink>().Pods);
         var tracker = new ChangeTracker(recorder.Add, ns => pods.All?.Any(pod => pod.Namespace == ns) == true, s.GetRequiredService<TimeProvider>());
-        pods.Received += metadata => tracker.Received(PodObject.Resource.Kind, metadata, null);
+        pods.Received += pod => tracker.Received(PodObject.Resource.Kind, pod.Metadata, null);
         pods.Deleted += (ns, name) => tracker.Deleted(PodObject.Resource.Kind, new ObjectKey(ns, name));
+        var statuses = new PodTracker(recorder.ScheduleWrite, () => pods.All is not null, s.GetRequiredService<TimeProvider>());
+        pods.Received += statuses.Received;
+        pods.Deleted += statuses.Deleted;
+        recorder.PodChanges = statuses.Changes;
         return tracker;
     }
 

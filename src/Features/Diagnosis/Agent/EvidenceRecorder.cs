@@ -2,15 +2,17 @@ using Fabric.Actors;
 using Fabric.Agent.Base;
 using Fabric.Agent.Endpoints;
 using Fabric.Datapath;
+using Fabric.FlowRecords;
+using Fabric.FlowRecords.Agent;
 using Fabric.Messages;
 using Microsoft.Extensions.Logging;
 
 namespace Fabric.Diagnosis.Agent;
 
-/// <summary>Journals evidence for <c>fabric why</c> (faults, object changes, pods' listening ports, Services) in batches. Lives on the event loop.</summary>
+/// <summary>Journals evidence for <c>fabric why</c> (faults, errors, changes, listeners, Pods, Services) in batches. Lives on the event loop.</summary>
 internal sealed class EvidenceRecorder(Func<CancellationToken, Task<FeatureJournalWriter>> open, StateDirectory directory, TimeProvider time,
     ILogger<EvidenceRecorder> log)
-    : IAgentPart, IStatusSource, IFaultLog
+    : IAgentPart, IStatusSource, IFaultLog, INetworkErrorListener
 {
     /// <summary>The queue limit while the journal can't be written. Further observations are dropped.</summary>
     private const int MaxPending = 4096;
@@ -23,12 +25,16 @@ internal sealed class EvidenceRecorder(Func<CancellationToken, Task<FeatureJourn
     private readonly List<NodeFault> _faults = [];
     private readonly List<ObjectChange> _changes = [];
     private readonly List<ListenerScan> _scans = [];
+    private readonly List<NetworkError> _errors = [];
     private FeatureJournalWriter? _journal;
     private string? _error;
     private bool _isDirty, _isClosed;
 
     /// <summary>Gives the events that bring the recorded Services up to date. Each is enumerated only after the one before was written.</summary>
     public Func<EvidenceState, IEnumerable<EvidenceRecorded>>? ServiceChanges { get; set; }
+
+    /// <summary>The same for the recorded Pods.</summary>
+    public Func<EvidenceState, IEnumerable<EvidenceRecorded>>? PodChanges { get; set; }
 
     public bool HasServices => _journal?.State is EvidenceState { HasServices: true };
 
@@ -39,6 +45,12 @@ internal sealed class EvidenceRecorder(Func<CancellationToken, Task<FeatureJourn
     public void Add(ObjectChange change) => Enqueue(_changes, change);
 
     public void Add(ListenerScan scan) => Enqueue(_scans, scan);
+
+    public void Add(IReadOnlyCollection<NetworkError> errors)
+    {
+        foreach (var error in errors)
+            Enqueue(_errors, error);
+    }
 
     public void Set(string key, NodeFault? fault)
     {
@@ -109,15 +121,19 @@ internal sealed class EvidenceRecorder(Func<CancellationToken, Task<FeatureJourn
 
     private IEnumerable<IEvent> PendingEvents(EvidenceState recorded)
     {
-        if (_faults.Count + _changes.Count + _scans.Count > 0)
+        if (_faults.Count + _changes.Count + _scans.Count + _errors.Count > 0)
         {
-            var written = EvidenceRecorded.Empty with { Faults = [.. _faults], Changes = [.. _changes], Scans = [.. _scans] };
+            var written = EvidenceRecorded.Empty with
+            {
+                Faults = [.. _faults], Changes = [.. _changes], Scans = [.. _scans], Errors = _errors.Count == 0 ? null : [.. _errors],
+            };
             yield return written;
             _faults.RemoveRange(0, written.Faults.Length);
             _changes.RemoveRange(0, written.Changes.Length);
             _scans.RemoveRange(0, written.Scans.Length);
+            _errors.RemoveRange(0, written.Errors?.Length ?? 0);
         }
-        foreach (var change in ServiceChanges?.Invoke(recorded) ?? [])
+        foreach (var change in (PodChanges?.Invoke(recorded) ?? []).Concat(ServiceChanges?.Invoke(recorded) ?? []))
             yield return change;
     }
 

@@ -56,6 +56,7 @@ internal sealed class EvidenceServer(
     private async Task FlushAllAsync()
     {
         await (traffic?.FlushAsync(CancellationToken.None) ?? Task.CompletedTask);
+        scanner.AddHost();
         await scanner.FlushAsync();
         await recorder.FlushAsync();
     }

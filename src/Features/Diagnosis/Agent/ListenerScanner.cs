@@ -12,10 +12,10 @@ using Fabric.Policy;
 
 namespace Fabric.Diagnosis.Agent;
 
-/// <summary>Reads the listening ports of pods that have refused a connection. Lives on the event loop.</summary>
+/// <summary>Reads the listening ports of pods that have refused a connection, and those of the host. Lives on the event loop.</summary>
 internal sealed class ListenerScanner(Func<NodeState> state, EvidenceRecorder recorder, TimeProvider time) : IAgentPart, ITrafficListener
 {
-    private const int MaxPods = 16, MaxListeners = 64;
+    private const int MaxPods = 16, MaxHostAddresses = 4, MaxListeners = 64;
 
     /// <summary>An unchanged result is recorded again after this time.</summary>
     private static readonly TimeSpan s_refreshInterval = TimeSpan.FromSeconds(45);
@@ -59,22 +59,28 @@ internal sealed class ListenerScanner(Func<NodeState> state, EvidenceRecorder re
         }
     }
 
+    /// <summary>Only other nodes record the connections that this host refuses them, so its ports are read for each query.</summary>
+    public void AddHost() => _pending.UnionWith((state().Bridge.Configured is { } bridge ? bridge.Vteps.Union(bridge.NodeAddresses ?? []) : [])
+        .Where(address => !_recent.Exists(scan => scan.Pod == address && (time.GetUtcNow() - scan.At).Duration() < s_refreshInterval / 3))
+        .Take(MaxHostAddresses).Select(address => new TrafficEnd(address, TrafficEndKind.Node)));
+
     private async Task ScanAsync(TrafficEnd pod)
     {
         var port = state().Ports.Values.FirstOrDefault(p => p.IsDesired && p.Request!.Pod?.Name == pod.Pod && p.Addresses.Any(a => a.Address == pod.Address));
-        if (port is null || await Task.Run(() => Read(port.Request!.Sandbox, pod.Address)) is not { } listeners
+        if (port is null && pod.Kind == TrafficEndKind.Pod || await Task.Run(() => Read(port?.Request!.Sandbox, pod.Address)) is not { } listeners
             || _recent.FindLast(scan => scan.Pod == pod.Address)?.Listeners.SequenceEqual(listeners) == true)
             return;
         _recent.Add(new ListenerScan(time.GetUtcNow(), pod.Address, listeners));
         recorder.Add(_recent[^1]);
     }
 
+    /// <param name="sandbox">Null for the host.</param>
     /// <returns>Null if the list can't be read, or is too long to record.</returns>
-    private static ImmutableArray<Listener>? Read(SandboxRef sandbox, IpAddress address)
+    private static ImmutableArray<Listener>? Read(SandboxRef? sandbox, IpAddress address)
     {
         try
         {
-            using var netns = LinuxSandbox.Find(sandbox);
+            using var netns = sandbox is null ? NetworkNamespace.Own : LinuxSandbox.Find(sandbox);
             if (netns is null)
                 return null;
             var listeners = ListeningPorts.ReadSockets(netns).GroupBy(socket => socket.Port, socket => ScopeOf(socket.Address, address))

@@ -30,7 +30,7 @@ internal sealed class PathMonitor(PathProbe probe, Func<NodeState> state, IFault
                 continue;
             var usage = UsageOf(peer, record.Flow.Target.Address.IsV6);
             usage.UsedAt = time.GetTimestamp();
-            usage.IsSuspect |= record.Outcomes is { Unanswered: not null } or { Unreachable: not null };
+            usage.IsSuspect |= record.Outcomes is { Unanswered: not null } or { Unreachable: not null } or { Stalled: not null };
         }
     }
 

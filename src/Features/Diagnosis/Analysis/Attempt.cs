@@ -19,6 +19,13 @@ internal sealed record Attempt(NodeName Node, TrafficFlow Flow, TrafficOutcome? 
     /// <summary>Identifies the sample: the time of its minute's first attempt, and whether it represents the first or the last attempt.</summary>
     private (DateTimeOffset First, bool IsLast) SampleId { get; init; }
 
+    /// <summary>Set in a sample of a flow's TCP statistics, which counts no attempts.</summary>
+    public TcpBucket? Tcp { get; private init; }
+
+    /// <summary>Whether it describes a connection that was established, perhaps long ago.</summary>
+    public bool IsAfterHandshake =>
+        Tcp is not null || Outcome is TrafficOutcome.Reset or TrafficOutcome.Closed or TrafficOutcome.NoReply or TrafficOutcome.Stalled;
+
     public bool IsSuccess => Outcome == TrafficOutcome.Established;
 
     public PacketProtocol Protocol => Flow.Protocol == Icmpv6 ? PacketProtocol.Icmp : (PacketProtocol)Flow.Protocol;
@@ -32,17 +39,25 @@ internal sealed record Attempt(NodeName Node, TrafficFlow Flow, TrafficOutcome? 
     public static IEnumerable<Attempt> Extract(IEnumerable<KeyValuePair<NodeName, NodeAttempts>> nodes, EvidenceQuery range) =>
         from node in nodes
         from flow in node.Value.Flows
-        from sample in SamplesOf(node.Key, flow)
+        from sample in SamplesOf(node.Key, flow.Flow, flow.Buckets).Concat(SamplesOf(node.Key, flow.Flow, flow.SocketFailures ?? []))
         // A short range may lie between two samples of one ongoing failure. Move the later sample into the range, so that the failure is seen.
         let attempt = !sample.IsSuccess && sample.PreviousTime < range.Since && sample.Time > range.Until ? sample with { Time = range.Until.Value } : sample
         where attempt.Time >= range.Since && !(attempt.Time > range.Until) && Enum.IsDefined(attempt.Protocol)
         orderby attempt.Time
         select attempt;
 
+    public static IEnumerable<Attempt> ExtractTcp(IEnumerable<KeyValuePair<NodeName, NodeAttempts>> nodes, EvidenceQuery range) =>
+        from node in nodes
+        from flow in node.Value.Flows
+        from bucket in flow.Tcp ?? []
+        where bucket.Last >= range.Since && !(bucket.First > range.Until)
+        let time = bucket.Last > range.Until ? range.Until!.Value : bucket.Last
+        select new Attempt(node.Key, flow.Flow, TrafficOutcome.Established, time, 0) { Tcp = bucket };
+
     /// <summary>Yields up to two samples per minute. Only the first and last attempts have timestamps, so each represents half of the count.</summary>
-    private static IEnumerable<Attempt> SamplesOf(NodeName node, FlowAttempts flow)
+    private static IEnumerable<Attempt> SamplesOf(NodeName node, TrafficFlow flow, IEnumerable<AttemptBucket> buckets)
     {
-        var halves = from bucket in flow.Buckets
+        var halves = from bucket in buckets
                      let total = bucket.Attempts
                      from half in new[] { (Time: total.First, total.Count - total.Count / 2, false), (Time: total.Last, total.Count / 2, true) }
                      orderby half.Time
@@ -51,7 +66,7 @@ internal sealed record Attempt(NodeName Node, TrafficFlow Flow, TrafficOutcome? 
         foreach (var (outcome, first, (time, count, isLast)) in halves)
         {
             var isContinuation = isLast && count > 1 || before?.Outcome == outcome && time - before?.Time <= OutcomeFindings.MaxGap;
-            yield return before = new Attempt(node, flow.Flow, outcome, time, count)
+            yield return before = new Attempt(node, flow, outcome, time, count)
             {
                 PreviousTime = isContinuation ? before?.Time : null, SampleId = (first, isLast),
             };

@@ -22,6 +22,9 @@ internal sealed class ClientRoute(ConnectionEnd client, IpAddress source, Packet
     /// <summary>The addresses at which a proxy translates the connections; empty if the client connects to the targets themselves.</summary>
     public ImmutableArray<IpAddress> Frontends { get; init; } = [];
 
+    /// <summary>Whether the client connects to the Service's endpoints itself, as ingress controllers do.</summary>
+    public bool BypassesService { get; init; }
+
     /// <summary>The node at which the connections enter the pod network, usually the client's own; null if unknown.</summary>
     public NodeName? EntryNode { get; set; } = client.Node;
 
@@ -33,8 +36,17 @@ internal sealed class ClientRoute(ConnectionEnd client, IpAddress source, Packet
     /// <summary>The attempts as recorded by the first node on the path, oldest first. The leg is null if no endpoint or an unexpected one was chosen.</summary>
     public List<(Attempt Attempt, Leg? Leg)> Attempts { get; } = [];
 
+    /// <summary>The TCP statistics of its connections.</summary>
+    public List<(Attempt Sample, Leg? Leg)> Traffic { get; } = [];
+
     /// <summary>The client's attempts to any destination, oldest first.</summary>
     public List<Attempt> ClientAttempts { get; } = [];
+
+    /// <summary>Observations that contradict its successes, though no connection is known to have failed. Each completes a sentence.</summary>
+    public List<string> Doubts { get; } = [];
+
+    /// <summary>What could not be observed of its connections, a sentence each.</summary>
+    public List<string> BlindSpots { get; } = [];
 
     /// <summary>Ordered by how well they explain a failed attempt, best first.</summary>
     public List<Finding> Findings { get; } = [];
@@ -49,7 +61,7 @@ internal sealed class ClientRoute(ConnectionEnd client, IpAddress source, Packet
             || !client.Period.Contains(attempt.Time, Attempt.Tolerance))
             return false;
         if (Frontends.IsEmpty)
-            return LegOf(attempt) is not null;
+            return LegOf(attempt) is not null && !(BypassesService && flow.Service is not null);
         // A policy's denial (a null outcome) of a packet that kube-proxy has already translated records the endpoint, but not the Service.
         if (attempt.Outcome is null && flow.Service is null && LegOf(attempt) is not null)
             return true;
@@ -58,7 +70,17 @@ internal sealed class ClientRoute(ConnectionEnd client, IpAddress source, Packet
             : Frontends.Contains(flow.RequestedAddress) && attempt.RequestedPort == port;
     }
 
-    public Leg? LegOf(Attempt attempt) => Legs.FindLast(leg => leg.Matches(attempt, default)) ?? Legs.Find(leg => leg.Matches(attempt, Attempt.Tolerance));
+    /// <remarks>A connection can outlive the endpoint or the pod that it was made to.</remarks>
+    public Leg? LegOf(Attempt attempt) => Legs.FindLast(leg => leg.Matches(attempt, default)) ?? Legs.Find(leg => leg.Matches(attempt, Attempt.Tolerance))
+        ?? (attempt.IsAfterHandshake ? Legs.FindLast(leg => leg.HasOutlived(attempt)) : null);
+
+    /// <summary>The times at which data was seen to arrive from a target; from any target if it is null.</summary>
+    public IEnumerable<DateTimeOffset> RepliesFrom(Leg? leg) =>
+        from entry in Traffic
+        where leg is null || entry.Leg == leg
+        from time in entry.Sample.Tcp!.Statistics.Replies is { } replies ? new[] { replies.First, replies.Last } : []
+        where time <= entry.Sample.Time
+        select time;
 }
 
 /// <summary>The branch of a <see cref="ClientRoute"/> to one pod or endpoint, for the period in which that is a valid target.</summary>
@@ -81,6 +103,9 @@ internal sealed class Leg(ConnectionEnd target, Period period, PacketQuery packe
     /// <summary>The attempts as the target's node recorded them, if that is not the first node on the path.</summary>
     public List<Attempt> TargetAttempts { get; } = [];
 
+    /// <summary>The TCP statistics as the target's node recorded them.</summary>
+    public List<Attempt> TargetTraffic { get; } = [];
+
     /// <summary>Where its packets left the pod network, oldest first; empty if they stay inside.</summary>
     public List<NetworkExit> Exits { get; } = [];
 
@@ -91,6 +116,9 @@ internal sealed class Leg(ConnectionEnd target, Period period, PacketQuery packe
 
     public bool Matches(Attempt attempt, TimeSpan margin) =>
         attempt.Flow.Target.Address == Address && attempt.Flow.Port == Port && period.Contains(attempt.Time, margin);
+
+    public bool HasOutlived(Attempt attempt) => attempt.Flow.Target is var end && end.Address == Address && attempt.Flow.Port == Port
+        && period.To < attempt.Time && (end.Pod is null || Target.Pod is null || $"{end}" == Target.Pod);
 }
 
 /// <summary>How packets left the pod network, starting at a given time.</summary>

@@ -16,13 +16,22 @@ internal sealed record Finding(Cause Cause, string Reason, Period Period, Leg? L
 
     public ImmutableArray<string> Evidence { get; init; } = [];
 
+    /// <summary>An inference, as a sentence. <see cref="Reason"/> and <see cref="Evidence"/> have only what was observed.</summary>
+    public string? LikelyCause { get; init; }
+
+    /// <summary>Whether only the failure was observed, and nothing that causes it.</summary>
+    public bool IsUnexplained { get; init; }
+
+    /// <summary>Whether other connections to the same target succeeded between the failures.</summary>
+    public bool IsIntermittent { get; init; }
+
     public Remedy? Remedy { get; init; }
 
     /// <summary>The failed attempts that it explains.</summary>
     public ImmutableList<Attempt> Failures { get; set; } = [];
 
     /// <summary>Whether the cause drops only some packets.</summary>
-    public bool IsPartial => Cause is Cause.Mtu or Cause.ConntrackFull;
+    public bool IsPartial => IsIntermittent || Cause is Cause.Mtu or Cause.ConntrackFull;
 
     /// <summary>Whether it ended before a client's first retransmission, like the intermediate states of an update.</summary>
     public bool IsMomentary => Period.To - Period.From < TimeSpan.FromSeconds(1);
@@ -34,6 +43,10 @@ internal sealed record Finding(Cause Cause, string Reason, Period Period, Leg? L
     /// <param name="margin">Widens the period at both ends.</param>
     public bool Explains(Attempt attempt, Leg? leg, TimeSpan margin) => AppliesTo(leg) && Period.Contains(attempt.Time, margin) && Cause switch
     {
+        _ when attempt.Outcome == TrafficOutcome.Untracked => Cause != Cause.Mtu,
+        _ when attempt.Outcome is TrafficOutcome.NoSourcePort or TrafficOutcome.Reset or TrafficOutcome.Closed => false,
+        _ when attempt.Outcome is TrafficOutcome.Stalled or TrafficOutcome.NoReply =>
+            Cause is Cause.NoPod or Cause.Policy or Cause.Dropped or Cause.Mtu or Cause.NodeDown or Cause.BrokenPath or Cause.SwitchDown,
         Cause.NoService or Cause.NoEndpoint or Cause.WrongPort or Cause.SourceRange => leg is null || attempt.Outcome == TrafficOutcome.Unanswered,
         Cause.NoPod => leg is null || attempt.Outcome is TrafficOutcome.Unanswered or TrafficOutcome.Unreachable,
         Cause.Policy or Cause.Dropped => attempt.Outcome is null or TrafficOutcome.Unanswered,

@@ -55,6 +55,7 @@ internal static class HostPortFindings
             return unanswered with
             {
                 Evidence = unanswered.Evidence.Add($"{address}. Its firewall and host port rules were not evaluated."),
+                LikelyCause = $"A firewall on {node}, or a security group before it, drops {route.PortName}.",
                 Remedy = new Remedy($"On {node}, look for a rule that drops the port, or forwards it to a pod that is gone:",
                     $"(nft list ruleset; iptables-save) | grep -w {unanswered.Leg.Port}"),
             };
@@ -62,6 +63,7 @@ internal static class HostPortFindings
         return unanswered with
         {
             Cause = Cause.Policy,
+            IsUnexplained = false,
             Reason = $"it is forwarded to a host port of {flow.Target}, and {flow.EffectiveDecision?.Reason}",
             Evidence = [$"{address}, which denied attempts from {flow.Source} to {flow.Target} ({flow.PortName}) at the same times."],
             Remedy = new Remedy($"Policies see the client as {flow.Source.Address}. To see what changed and get a suggested rule, run:",

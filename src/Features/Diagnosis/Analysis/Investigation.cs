@@ -19,10 +19,12 @@ internal static class Investigation
             await reading;
         var results = await ReplayAsync(routes, nodes, journals);
         await reading;
-        var evidence = await source.QueryAsync(nodes.Append(source.LocalNode), EvidenceRoutes.Node, _ => source.Range);
+        var ofEndpoints = routes.SelectMany(route => PodFindings.NodesOfEndpoints(route, source));
+        var evidence = await source.QueryAsync(nodes.Append(source.LocalNode).Concat(ofEndpoints), EvidenceRoutes.Node, _ => source.Range);
         var (rules, faults) = (new RuleFindings(source, results, journals, evidence), new NodeFindings(source, evidence));
         var outcomes = new OutcomeFindings(source, evidence, await AddArrivalsAsync(source, routes));
         var addresses = new StaleAddressFindings(evidence, source.EndTime);
+        var (pods, errors) = (new PodFindings(evidence), new NetworkErrorFindings(source, evidence));
         foreach (var route in routes)
         {
             ResolveEndpointPods(route, evidence);
@@ -31,9 +33,14 @@ internal static class Investigation
             faults.AddTo(route);
             outcomes.AddTo(route);
             await HostPortFindings.RefineAsync(source, route);
+            pods.Refine(route);
+            errors.Refine(route);
+            new RuledOut(evidence, pods).AddTo(route);
+            BlindSpots.AddTo(route, errors, pods);
         }
         foreach (var plan in plans)
             await InheritedDenials.RefineAsync(source, plan);
+        plans.ForEach(plan => DnsPolicyFindings.AddTo(plan, pods));
         // A team (a namespace-scoped user) may see only its own routes.
         if (source is { Team: { } team, Contacts: { } contacts })
             plans.ForEach(new TeamRouteFilter(source, team, contacts).Apply);
@@ -74,12 +81,14 @@ internal static class Investigation
             node => RoutePlanner.QueryFor(source.Range, legs[node].Select(p => p.Leg.Packet.Source.Address!.Value)));
         var attempts = Attempt.Extract(records, source.Range).Where(a => a.Flow.Lookup is null)
             .ToLookup(a => (a.Node, (IpAddress?)a.Flow.Source.Address, a.Protocol));
+        var traffic = Attempt.ExtractTcp(records, source.Range).ToLookup(a => (a.Node, (IpAddress?)a.Flow.Source.Address));
         var unobserved = routes
             .Where(route => route.Attempts.Count == 0 && (route.Client.Node is not { } clientNode || source.MissingNodes.ContainsKey(clientNode))).ToHashSet();
         foreach (var (route, leg) in legs.SelectMany(node => node))
         {
             var node = leg.Target.Node!.Value;
             var arrivals = attempts[(node, leg.Packet.Source.Address, route.Protocol)].Where(attempt => route.LegOf(attempt) == leg);
+            leg.TargetTraffic.AddRange(traffic[(node, leg.Packet.Source.Address)].Where(sample => route.LegOf(sample) == leg));
             // If the client's node has no records, the target's stand in for them, unless the source is masqueraded: other clients share that address.
             if (unobserved.Contains(route) && leg.Packet.Source.Address == route.Source)
                 route.Attempts.AddRange(arrivals.Select(attempt => (attempt, (Leg?)leg)));

@@ -21,8 +21,10 @@ internal sealed class OutcomeFindings(EvidenceSource source, IReadOnlyDictionary
     public void AddTo(ClientRoute route)
     {
         var unexplained = new List<(Attempt Attempt, Leg? Leg)>();
-        var denied = route.Legs.SelectMany(
-            leg => leg.TargetAttempts.Where(arrival => arrival.Outcome is null), (leg, arrival) => (Attempt: arrival, Leg: (Leg?)leg));
+        // The target's node knows of denials, and of large replies that were never acknowledged.
+        var hasSeenStall = route.Attempts.Exists(p => p.Attempt.Outcome is TrafficOutcome.Stalled or TrafficOutcome.NoReply);
+        var denied = route.Legs.SelectMany(leg => leg.TargetAttempts.Where(a => a.Outcome is null || a.Outcome == TrafficOutcome.Stalled && !hasSeenStall),
+            (leg, arrival) => (Attempt: arrival, Leg: (Leg?)leg));
         foreach (var (attempt, leg) in route.Attempts.Where(p => !p.Attempt.IsSuccess).Concat(denied).OrderBy(p => p.Attempt.Time))
         {
             // Prefer node and path faults: a packet that is lost in transit never reaches the target's policies.
@@ -30,14 +32,16 @@ internal sealed class OutcomeFindings(EvidenceSource source, IReadOnlyDictionary
                 ?? route.Findings.Find(f => f.Explains(attempt, leg, default))
                 ?? route.Findings.Find(f => !f.IsMomentary && f.Explains(attempt, leg, Attempt.Tolerance))) is { } finding)
                 finding.Failures = finding.Failures.Add(attempt);
-            else if (attempt.Count > 0 || attempt.Outcome is not null)
+            else if ((attempt.Count > 0 || attempt.Outcome is not null) && !IsTrackedToo(route, attempt))
                 unexplained.Add((attempt, leg));
         }
-        var bursts = unexplained.GroupBy(p => (p.Leg, p.Attempt.Outcome), p => p.Attempt)
-            .SelectMany(group => SplitAtGaps(group).SelectMany(burst => SplitAtLastSuccess(route, group.Key.Leg, burst)),
-                (group, failures) => (group.Key.Leg, failures));
-        route.Findings.AddRange(bursts.Select(e => Describe(route, e.Leg, e.failures, PeriodOf(route, e.Leg, e.failures)) with { Failures = [.. e.failures] })
-            .ToList());
+        var periods = new FailurePeriods(route, source.EndTime);
+        var bursts = unexplained.GroupBy(p => (p.Leg, p.Attempt.Outcome), p => p.Attempt).SelectMany(
+            group => SplitAtGaps(group).SelectMany(burst => periods.SplitAtLastSuccess(group.Key.Leg, burst)), (group, failures) => (group.Key.Leg, failures));
+        route.Findings.AddRange(bursts.Select(e => Describe(route, e.Leg, e.failures, periods.PeriodOf(e.Leg, e.failures)) with
+        {
+            Failures = [.. e.failures], IsIntermittent = periods.IsIntermittent(e.Leg, e.failures),
+        }).ToList());
     }
 
     public static IEnumerable<List<Attempt>> SplitAtGaps(IEnumerable<Attempt> failures)
@@ -55,44 +59,15 @@ internal sealed class OutcomeFindings(EvidenceSource source, IReadOnlyDictionary
         yield return burst;
     }
 
-    /// <summary>Separates a continuous outage from the sporadic losses before it.</summary>
-    private static List<Attempt>[] SplitAtLastSuccess(ClientRoute route, Leg? leg, List<Attempt> failures)
-    {
-        var success = LastSuccessBefore(route, leg, failures[^1]);
-        return success > failures[0].Time + Attempt.Tolerance && failures[^1].Time - success > 2 * Attempt.Tolerance
-            ? [failures.FindAll(failure => failure.Time < success), failures.FindAll(failure => failure.Time >= success)]
-            : [failures];
-    }
-
-    private static DateTimeOffset? LastSuccessBefore(ClientRoute route, Leg? leg, Attempt failure) =>
-        route.Attempts.FindLast(p => (leg is null || p.Leg == leg) && p.Attempt.IsSuccess && p.Attempt.Time <= failure.Time).Attempt?.Time;
-
-    /// <summary>The start of a failure. If attempts were already failing, this is the last success or the end of the previous cause.</summary>
-    private static DateTimeOffset StartOf(ClientRoute route, Leg? leg, Attempt first) => first.PreviousTime is not { } previous ? first.Time
-        : route.Findings.Where(other => other.AppliesTo(leg) && other.Period.To <= first.Time).Select(other => other.Period.To)
-            .Append(previous).Append(LastSuccessBefore(route, leg, first) ?? previous).Max();
-
-    /// <summary>The period of a failure, which ends at the next attempt with a different outcome, or when the target is removed.</summary>
-    private Period PeriodOf(ClientRoute route, Leg? leg, List<Attempt> failures)
-    {
-        var last = failures[^1];
-        var next = route.Attempts.Find(p => (leg is null || p.Leg == leg) && p.Attempt.Time > last.Time && p.Attempt.Outcome != last.Outcome).Attempt;
-        // Only a minute's first and last successes have timestamps, and the last does not show when connections recovered.
-        var resumed = next is { IsSuccess: true, PreviousTime: not null } ? last.Time.AddSeconds(1) : next?.Time;
-        var end = new[] { next?.Time, resumed, (leg?.Period ?? route.Client.Period).To }.Min()!.Value;
-        // The rules must allow the connection by now: otherwise a rule finding would already explain the denial.
-        var isOver = (end < source.EndTime ? end : source.EndTime) - last.Time > MaxGap || end < last.Time
-            || last.Outcome is null && leg?.IsFullyTraced == true;
-        // A proxy follows new endpoints with a delay, which must not count as an outage until the client tries again.
-        var isProxyDelay = leg is null && route.Legs.Exists(other => (failures[0].Time - other.Period.From).Duration() < Attempt.Tolerance
-            && (last.Time - other.Period.From).Duration() < Attempt.Tolerance);
-        return new Period(StartOf(route, leg, failures[0]), isOver || isProxyDelay && next is null ? last.Time : end);
-    }
+    /// <summary>An attempt may have been missed by conntrack's reader. It stayed in the pod only if the node saw none like it.</summary>
+    private static bool IsTrackedToo(ClientRoute route, Attempt attempt) => attempt.Outcome == TrafficOutcome.Untracked && route.Attempts.Exists(p =>
+        p.Attempt is { IsSuccess: false, IsAfterHandshake: false, Outcome: not TrafficOutcome.Untracked } other
+        && new Period(other.PreviousTime ?? other.Time, other.Time).Contains(attempt.Time, 2 * Attempt.Tolerance));
 
     private Finding Describe(ClientRoute route, Leg? leg, List<Attempt> failures, Period period)
     {
         var finding = DescribeOutcome(route, leg, failures, period);
-        if (leg is null || ExitOf(leg, failures) is not { } exit || finding.Cause == Cause.Policy)
+        if (leg is null || ExitOf(leg, failures) is not { } exit || finding.Cause is Cause.Policy or Cause.InsidePod or Cause.SourcePorts)
             return finding;
         finding = finding with { Evidence = [$"The rules allow it, and the packets were {exit.Outcome}.", .. finding.Evidence] };
         // If the exit changed when the failure began, name that change as the origin: a firewall may admit only the former source address.
@@ -112,6 +87,7 @@ internal sealed class OutcomeFindings(EvidenceSource source, IReadOnlyDictionary
     {
         ({ Outcome: null, Flow.EffectiveDecision: var decision }, _) =>
             new Finding(Cause.Policy, $"a policy dropped its packets ({decision?.Reason})", period, leg),
+        ({ Outcome: { } outcome }, _) when TrafficOutcomes.IsFromSocket(outcome) => new SocketFindings(route, leg, failures, period).Describe(),
         (var last, null) => DescribeProxyFailure(route, last, period),
         ({ Outcome: TrafficOutcome.Refused } last, _) => DescribeRefused(route, leg, last, period),
         ({ Outcome: TrafficOutcome.Unreachable }, _) =>
@@ -129,6 +105,8 @@ internal sealed class OutcomeFindings(EvidenceSource source, IReadOnlyDictionary
         var (service, node) = (route.Service!.Versions[^1].Service.Key, route.EntryNode ?? last.Node);
         if (last.Time < route.Service.Versions[0].Period.From)
             return new Finding(Cause.NoService, $"Service {service} was not known yet", period);
+        if (ServiceAddressFindings.FormerAddress(route.Service, last, period) is { } former)
+            return former;
         var reason = last switch
         {
             { Flow: { Service: not null, HasEndpoint: true } } =>
@@ -162,8 +140,10 @@ internal sealed class OutcomeFindings(EvidenceSource source, IReadOnlyDictionary
         var hasWorked = route.Attempts.Exists(p => p.Attempt.IsSuccess && p.Attempt.Flow.Port == leg.Port);
         var finding = new Finding(Cause.Refused, $"{target} refuses connections to {port}", period, leg)
         {
-            Remedy = remedy, Changes = hasWorked ? [] : Finding.ChangesBefore(leg.Period.From, route.Service?.Changes ?? []),
+            Remedy = remedy, IsUnexplained = true, Changes = hasWorked ? [] : Finding.ChangesBefore(leg.Period.From, route.Service?.Changes ?? []),
         };
+        if (!hasWorked && ServiceAddressFindings.HeadlessPort(route, finding) is { } headless)
+            return headless;
         if (scan is null)
             return route.Protocol == PacketProtocol.Udp
                 ? finding with { Cause = Cause.NoListener, Reason = $"nothing listens on {port} at {target}" }
@@ -171,7 +151,7 @@ internal sealed class OutcomeFindings(EvidenceSource source, IReadOnlyDictionary
         if (scan.Listeners.FirstOrDefault(listener => listener.Port == leg.Port) is { Port: > 0 } bound)
         {
             var binding = bound.Scope == ListenerScope.Loopback ? "only on localhost" : $"but not on its {leg.Address.Family} address";
-            return finding with { Cause = Cause.NoListener, Reason = $"{target} listens on {port} {binding}",
+            return finding with { Cause = Cause.NoListener, Reason = $"{target} listens on {port} {binding}", IsUnexplained = false,
                 Remedy = new Remedy("Let the server listen on all addresses (::).") };
         }
         var openPorts = scan.Listeners.Where(listener => listener.Scope == ListenerScope.All).Select(listener => $"{listener.Port}").ToList();
@@ -189,6 +169,7 @@ internal sealed class OutcomeFindings(EvidenceSource source, IReadOnlyDictionary
         return finding with
         {
             Cause = Cause.WrongPort,
+            IsUnexplained = false,
             Reason = $"Service {service.Key} forwards to port {finding.Leg!.Port}, where nothing listens",
             Remedy = index < 0 ? finding.Remedy : new Remedy($"If {openPorts[0]} is the right port:", ServiceFindings.PatchCommand(service.Key, patch)),
         };
@@ -197,7 +178,7 @@ internal sealed class OutcomeFindings(EvidenceSource source, IReadOnlyDictionary
     private Finding DescribeUnanswered(ClientRoute route, Leg leg, List<Attempt> failures, Period period)
     {
         var (sender, pod) = (failures[^1].Node, leg.Target.Pod);
-        var noAnswer = new Finding(Cause.NoAnswer, $"there is no answer from {leg.Target}", period, leg);
+        var noAnswer = new Finding(Cause.NoAnswer, $"there is no answer from {leg.Target}", period, leg) { IsUnexplained = true };
         if (ExitOf(leg, failures)?.Outcome is { } exit)
         {
             return noAnswer with

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Fabric.History;
 using Fabric.Messages;
+using Fabric.Policy;
 
 namespace Fabric.Diagnosis;
 
@@ -41,22 +42,28 @@ internal sealed class RoutePlanner(EvidenceSource source, int maxLegs)
         var ranked = clients.OrderByDescending(client => (client.Addresses.Any(failed.Contains), client.Period.To)).ToList();
 
         var services = target.Service is { } timeline ? new ServiceRoutePlanner(source, connection, timeline, entry) : null;
-        var routes = new List<ClientRoute>();
+        var routes = await EndpointRoutes.PlanAsync(source, connection, ranked.Take(maxLegs), relevant);
+        // A client that connects only to the endpoints does not depend on the Service's address.
+        var bypassing = routes.Select(route => route.Client)
+            .Where(client => !relevant.Exists(a => a.Flow.Service is not null && client.Addresses.Contains(a.Flow.Source.Address))).ToHashSet();
         foreach (var (protocol, port) in services?.PortsOf(relevant) ?? PortsOf(connection, relevant))
         {
             var used = relevant.FindAll(attempt => attempt.Protocol == protocol && (attempt.RequestedPort == port || attempt.Flow.Port == port));
-            foreach (var client in InterfacesOf(ranked, target).Take(maxLegs))
+            foreach (var client in InterfacesOf(ranked, target).Take(maxLegs).Except(bypassing))
             {
                 foreach (var address in SourcesOf(client, target.Address is { } named ? [named] : addresses, used))
                     routes.Add(services is null
-                        ? PlanDirect(connection, client, address, protocol, port)
+                        ? PlanDirect(connection, client, address, protocol, port, used)
                         : await services.PlanAsync(client, address, protocol, port, used));
             }
         }
         var bySource = relevant.ToLookup(attempt => attempt.Flow.Source.Address);
         var allBySource = attempts.Where(attempt => attempt.Flow.Lookup is null).ToLookup(attempt => attempt.Flow.Source.Address);
+        var traffic = Attempt.ExtractTcp(records, source.Range).Where(sample => clientAddresses.Contains((sample.Node, sample.Flow.Source.Address)))
+            .ToLookup(sample => sample.Flow.Source.Address);
         foreach (var route in routes)
         {
+            route.Traffic.AddRange(traffic[route.Source].Where(route.Includes).Select(sample => (sample, route.LegOf(sample))));
             route.Attempts.AddRange(bySource[route.Source].Where(route.Includes).Select(attempt => (attempt, route.LegOf(attempt))));
             route.ClientAttempts.AddRange(allBySource[route.Source].Where(attempt => route.Client.Period.Contains(attempt.Time, Attempt.Tolerance)));
         }
@@ -101,15 +108,17 @@ internal sealed class RoutePlanner(EvidenceSource source, int maxLegs)
     }
 
     /// <summary>The client's addresses in the IP families with recorded attempts; otherwise its first address in one of the target's families.</summary>
-    private static IEnumerable<IpAddress> SourcesOf(ConnectionEnd client, HashSet<IpAddress> targets, List<Attempt> used)
+    private IEnumerable<IpAddress> SourcesOf(ConnectionEnd client, HashSet<IpAddress> targets, List<Attempt> used)
     {
+        if (client.IsHost)
+            return NodeEnds.SourcesOf(source, client, targets, used);
         var possible = client.Addresses.DistinctBy(address => address.IsV6)
             .Where(address => targets.Count == 0 || targets.Any(other => other.IsV6 == address.IsV6)).ToList();
         return possible.FindAll(address => used.Exists(attempt => attempt.Flow.Source.Address.IsV6 == address.IsV6)) is [_, ..] seen ? seen : possible.Take(1);
     }
 
     /// <summary>Plans a route to pods or addresses that are not behind a Service.</summary>
-    private ClientRoute PlanDirect(ConnectionQuery connection, ConnectionEnd client, IpAddress from, PacketProtocol protocol, ushort port)
+    private ClientRoute PlanDirect(ConnectionQuery connection, ConnectionEnd client, IpAddress from, PacketProtocol protocol, ushort port, List<Attempt> used)
     {
         var (route, target) = (new ClientRoute(client, from, protocol, port), connection.Target);
         var ends = target.Instances.Any(end => end.Network == client.Network)
@@ -117,10 +126,13 @@ internal sealed class RoutePlanner(EvidenceSource source, int maxLegs)
             : target.Instances;
         foreach (var end in ends.Where(end => end.Period.Overlaps(client.Period)))
         {
-            foreach (var to in end.Addresses.Where(address => address.IsV6 == from.IsV6).Take(1))
+            var dialled = used.Select(attempt => attempt.Flow.Target).Where(other => end.Addresses.Contains(other.Address)).DistinctBy(other => other.Address);
+            // A node has several addresses in a family, and only flow records know those outside the underlay.
+            var node = end.Node ?? dialled.FirstOrDefault(other => other.Kind == TrafficEndKind.Node)?.Node;
+            foreach (var to in dialled.Select(other => other.Address).Concat(end.Addresses).Where(address => address.IsV6 == from.IsV6).Take(1))
             {
                 var packet = new PacketQuery(EndOf(client, from), EndOf(end, to), protocol, port == 0 ? null : port, connection.IsEstablished);
-                route.Legs.Add(new Leg(end, end.Period.Intersect(client.Period), packet));
+                route.Legs.Add(new Leg(end with { Node = node }, end.Period.Intersect(client.Period), packet));
             }
         }
         if (ends.Any(end => end.Pod is not null || !end.Period.IsOpen && target.Domain is null))

@@ -46,6 +46,7 @@ internal static class DiagnosisView
     [
         .. incident.Changes.SelectMany(change => change.Fields.Select(field => $"          {field}").Prepend($"{DiagnosisText.Time(change.At)}  {change}")),
         .. incident.Evidence,
+        .. incident.LikelyCause is { } inference ? [$"Likely cause: {inference}"] : Array.Empty<string>(),
         .. incident.From is null && incident.Changes.IsEmpty ? ["An earlier --since shows when it began."] : Array.Empty<string>(),
         .. incident.Remedy is { } remedy ? ["", remedy.Text, .. remedy.CommandLines.Select(line => $"  {line}")] : Array.Empty<string>(),
     ];

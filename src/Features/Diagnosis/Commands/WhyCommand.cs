@@ -22,12 +22,13 @@ internal sealed class WhyCommand(CommonOptions common)
 
     private readonly Argument<string?> _source = new("SRC")
     {
-        Description = "A pod (NAME or NAMESPACE/NAME), a workload (deploy/web, sts/db, ds/…, job/…, cronjob/…) or an address", Arity = ArgumentArity.ZeroOrOne,
+        Description = "A pod (NAME or NAMESPACE/NAME), a workload (deploy/web, sts/db, ds/…, job/…, cronjob/…), node/NAME or an address",
+        Arity = ArgumentArity.ZeroOrOne,
     };
 
     private readonly Argument<string?> _target = new("DST")
     {
-        Description = "A pod, a workload, an address, a Service (svc/db), a DNS name or a URL. It may end with :PORT",
+        Description = "A pod, a workload, a node, an address, a Service (svc/db), a DNS name or a URL. It may end with :PORT",
         Arity = ArgumentArity.ZeroOrOne,
     };
 

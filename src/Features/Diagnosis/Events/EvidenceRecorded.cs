@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
+using Fabric.FlowRecords;
 using Fabric.Messages;
 
 namespace Fabric.Diagnosis;
@@ -13,6 +14,11 @@ public sealed record EvidenceRecorded(
     ImmutableArray<SliceRecord> Slices, [property: Redact(Sensitive.Service)] ImmutableArray<string> RemovedSlices,
     ImmutableArray<ObjectChange> Changes, ImmutableArray<NodeFault> Faults, ImmutableArray<ListenerScan> Scans, bool? HasServices = null) : IEvent
 {
+    /// <summary>New, changed and deleted Pods. Earlier versions ignore this and <see cref="Errors"/>, so the event's version is the same.</summary>
+    public ImmutableArray<PodRecord>? Pods { get; init; }
+
+    public ImmutableArray<NetworkError>? Errors { get; init; }
+
     public static EvidenceRecorded Empty { get; } = new([], [], [], [], [], [], []);
 
     public string Describe() => this switch
@@ -20,6 +26,8 @@ public sealed record EvidenceRecorded(
         { Faults: [var fault, ..] } => $"{(fault.To is null ? "began" : "ended")}: {fault.Detail}",
         { Changes: [var change, ..] } => $"{change}",
         { Scans: [var scan, ..] } => $"the listening ports of {scan.Pod} were read",
+        { Pods: [var pod, ..] } => $"the status of pod {pod.Key} changed",
+        { Errors: [var error, ..] } => $"the network stack of {error.Address?.ToString() ?? "the node"} reported errors",
         _ => $"{Services.Length + RemovedServices.Length} Services and {Slices.Length + RemovedSlices.Length} EndpointSlices changed",
     };
 }

@@ -16,10 +16,20 @@ public sealed record ConnectionEnd(NodeName? Node, string? Pod, ImmutableArray<I
     [JsonIgnore]
     public string? Namespace => Pod?.Split('/')[0];
 
-    public override string ToString() => Pod ?? $"{Addresses[0]}";
+    /// <summary>Whether it is a node's own network, which all its hostNetwork pods share.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsHost { get; init; }
+
+    /// <summary>NAMESPACE/NAME of the hostNetwork pod that it stands for.</summary>
+    public string? HostPod { get; init; }
+
+    /// <summary>A hostNetwork pod is found by its name, but rules and flow records know it only as its node.</summary>
+    public ConnectionEnd AsSeenByRules() => IsHost && Pod is not null ? this with { Pod = null, HostPod = Pod } : this;
+
+    public override string ToString() => Pod ?? HostPod ?? (IsHost ? $"node {Node}" : $"{Addresses[0]}");
 }
 
-public sealed record PodList(ImmutableArray<ConnectionEnd> Pods);
+public sealed record PodList(ImmutableArray<ConnectionEnd> Pods, ImmutableArray<ConnectionEnd>? HostPods = null);
 
 /// <summary>A node's own addresses.</summary>
 public sealed record AddressList(ImmutableArray<IpAddress> Addresses);
@@ -31,6 +41,12 @@ public sealed record AddressList(ImmutableArray<IpAddress> Addresses);
 public sealed record NodeEvidence(ImmutableArray<ConnectionEnd> Pods, [property: JsonPropertyName("labels")] ImmutableArray<RecordedPod> LabeledPods,
     ImmutableArray<NodeFault> Faults, ImmutableArray<ObjectChange> Changes, ImmutableArray<ListenerScan> Scans, ImmutableArray<string> Gaps)
 {
+    /// <summary>The successive states of the node's Pods, oldest first.</summary>
+    public ImmutableArray<PodRecord> PodStates { get => field.IsDefault ? [] : field; init; }
+
+    /// <summary>The errors of the node's and its pods' network stacks.</summary>
+    public ImmutableArray<NetworkError> Errors { get => field.IsDefault ? [] : field; init; }
+
     /// <summary>The latest record of the pod NAMESPACE/NAME; null if there is none.</summary>
     public RecordedPod? FindPod(string? key) => LabeledPods.Where(pod => $"{pod.Namespace}/{pod.Name}" == key).MaxBy(pod => pod.Last);
 }

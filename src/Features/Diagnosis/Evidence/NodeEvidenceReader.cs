@@ -27,7 +27,12 @@ internal static class NodeEvidenceReader
     {
         await using var history = await NodeHistory.OpenAsync(journal, cancellationToken);
         var pods = await ReplayPodsAsync(history, query, cancellationToken);
-        return new PodList([.. pods.Where(pod => query.Namespaces.IsEmpty || pod.Namespace is { } ns && query.Namespaces.Contains(ns))]);
+        var excerpt = await JournalExcerpt.ReadAsync(EvidenceJournal.Instance, journal, query.Since, query.Until, cancellationToken);
+        var hostPods = PodStateReader.HostPods(excerpt, query).Where(pod => IsWanted(pod.Name)).ToList();
+        var state = hostPods.Count == 0 ? null : (await history.StateAtAsync(at: null, cancellationToken)).State;
+        return new PodList([.. pods.Where(pod => IsWanted(pod.Pod))], [.. hostPods.Select(pod => NodeEnds.Of(state!, pod.Period) with { Pod = pod.Name })]);
+
+        bool IsWanted(string? pod) => query.Namespaces.IsEmpty || pod is not null && query.Namespaces.Contains(pod.Split('/')[0]);
     }
 
     public static async Task<AddressList> ReadAddressesAsync(string journal, EvidenceQuery query, CancellationToken cancellationToken)
@@ -51,7 +56,10 @@ internal static class NodeEvidenceReader
         var faults = await ReadFaultsAsync(history, excerpt, query, cancellationToken);
         return new NodeEvidence(await ReplayPodsAsync(history, query, cancellationToken), ReadLabels(journal, query), [.. faults],
             [.. events.SelectMany(e => e.Changes)], [.. events.SelectMany(e => e.Scans)],
-            excerpt.DroppedUntil is { } first ? [$"its probes and changes before {Rfc3339TimeConverter.Text(first)} are no longer kept"] : []);
+            excerpt.DroppedUntil is { } first ? [$"its probes and changes before {Rfc3339TimeConverter.Text(first)} are no longer kept"] : [])
+        {
+            PodStates = [.. PodStateReader.Read(excerpt)], Errors = [.. events.SelectMany(e => e.Errors ?? [])],
+        };
     }
 
     public static async Task<NodeAttempts> ReadAttemptsAsync(string journal, EvidenceQuery query, CancellationToken cancellationToken)

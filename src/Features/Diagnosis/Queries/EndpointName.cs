@@ -20,6 +20,7 @@ internal enum EndpointKind
     ReplicaSet,
     Job,
     CronJob,
+    Node,
 }
 
 /// <summary>A connection's source or destination, as the user wrote it.</summary>
@@ -62,6 +63,7 @@ internal sealed partial record EndpointName(EndpointKind Kind, string Namespace,
     {
         EndpointKind.Address or EndpointKind.Domain => Name,
         EndpointKind.Any or EndpointKind.Pod => $"{Namespace}/{Name}",
+        EndpointKind.Node => $"node {Name}",
         _ => $"{Kind} {Namespace}/{Name}",
     };
 
@@ -105,11 +107,12 @@ internal sealed partial record EndpointName(EndpointKind Kind, string Namespace,
         "rs" or "replicaset" or "replicasets" => EndpointKind.ReplicaSet,
         "job" or "jobs" => EndpointKind.Job,
         "cj" or "cronjob" or "cronjobs" => EndpointKind.CronJob,
+        "no" or "node" or "nodes" => EndpointKind.Node,
         _ => null,
     };
 
     private static CommandException Invalid(string text) => new(ExitCode.Usage,
-        $"'{text}' is not a pod (shop/web-0), a workload (deploy/web), a Service (svc/db), an address, a DNS name or a URL");
+        $"'{text}' is not a pod (shop/web-0), a workload (deploy/web), a Service (svc/db), a node (node/NAME), an address, a DNS name or a URL");
 
     [GeneratedRegex(@"\A[A-Za-z0-9_][A-Za-z0-9_.-]{0,252}\z")]
     private static partial Regex NamePattern();

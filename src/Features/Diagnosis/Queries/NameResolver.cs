@@ -37,7 +37,8 @@ internal sealed class NameResolver(EvidenceSource source)
             return service;
         var target = await ResolveTargetAsync(EndpointName.FromAddress(flow.RequestedAddress), flow.Service?.Port ?? flow.Port, []);
         var pod = target.Instances.LastOrDefault()?.Pod ?? (flow.Service is null && flow.Target.Pod is not null ? $"{flow.Target}" : null);
-        return target with { Name = pod is not null ? Workloads.FromPodName(pod) : ToEndpoint(target.Service)?.Name ?? flow.Target.Domain ?? target.Name };
+        return target with { Name = pod is not null ? Workloads.FromPodName(pod) : ToEndpoint(target.Service)?.Name ?? flow.Target.Domain
+            ?? (flow is { Service: null, Target.Kind: TrafficEndKind.Node } ? $"{flow.Target}" : target.Name) };
     }
 
     /// <returns>Null if the cluster has none, or Services are not recorded.</returns>
@@ -45,7 +46,7 @@ internal sealed class NameResolver(EvidenceSource source)
 
     /// <summary>The pods of namespaces. Every node is asked, because each knows only its own.</summary>
     public Task<IEnumerable<ConnectionEnd>> ListPodsAsync(params ImmutableArray<string> namespaces) =>
-        ReadPodsAsync(source.Nodes.Select(node => node.Name), namespaces);
+        ReadPodsAsync(source.Nodes.Select(node => node.Name), namespaces, includeHostPods: false);
 
     /// <summary>The pods that had the address, or else the address itself.</summary>
     public async Task<ResolvedEndpoint> ResolveAddressAsync(IpAddress address)
@@ -92,7 +93,10 @@ internal sealed class NameResolver(EvidenceSource source)
             return null;
         var isHidden = source.Team?.Owns(key) == false;
         ImmutableArray<ConnectionEnd> pods = [.. (await CandidatesAsync(name, isPod && useApi, IsNamed)).Where(IsNamed)];
-        return pods.IsEmpty ? null : new ResolvedEndpoint(pods[0].Pod!, pods) { DefaultsToPing = name.Kind != EndpointKind.Pod && !isHidden };
+        return pods.IsEmpty ? null : new ResolvedEndpoint(pods[0].Pod!, [.. pods.Select(pod => pod.AsSeenByRules())])
+        {
+            DefaultsToPing = name.Kind != EndpointKind.Pod && !isHidden && !pods[0].IsHost,
+        };
 
         // A team (a namespace-scoped user) sees another namespace's pods only under their workload's name.
         bool IsNamed(ConnectionEnd pod) => pod.Pod == key || isHidden && pod.Pod == Workloads.FromPodName(key);
@@ -100,10 +104,12 @@ internal sealed class NameResolver(EvidenceSource source)
 
     private async Task<ResolvedEndpoint?> FindWorkloadAsync(EndpointName name)
     {
+        if (name.Kind == EndpointKind.Node)
+            return await NodeEnds.FindAsync(source, name);
         if (name.Kind is EndpointKind.Pod or EndpointKind.Service or EndpointKind.Domain)
             return null;
         ImmutableArray<ConnectionEnd> pods = [.. (await CandidatesAsync(name, useApi: true, Belongs)).Where(Belongs)];
-        return pods.IsEmpty ? null : new ResolvedEndpoint($"{name}", pods);
+        return pods.IsEmpty ? null : new ResolvedEndpoint($"{name}", [.. pods.Select(pod => pod.AsSeenByRules())]);
 
         bool Belongs(ConnectionEnd pod) => pod.Namespace == name.Namespace && pod.Pod!.Split('/')[1] is var podName
             && (source.IsHidden(name.Namespace) ? podName == name.Name : PodNames.BelongsTo(podName, name.Kind, name.Name));
@@ -113,7 +119,8 @@ internal sealed class NameResolver(EvidenceSource source)
     private async Task<IEnumerable<ConnectionEnd>> CandidatesAsync(EndpointName name, bool useApi, Func<ConnectionEnd, bool> filter)
     {
         var nodes = await NodesToSearchAsync(name, filter);
-        var recorded = (await ReadPodsAsync(nodes, name.KindPrefix is { } prefix ? [name.Namespace, prefix] : [name.Namespace])).ToList();
+        var recorded = (await ReadPodsAsync(nodes, name.KindPrefix is { } prefix ? [name.Namespace, prefix] : [name.Namespace], includeHostPods: true))
+            .ToList();
         if (!useApi || source.MissingNodes.Count == 0 && recorded.Any(filter))
             return recorded;
         var current = (await source.CurrentPodsAsync(name.Namespace)).Where(pod => !(pod.Period.From > source.Range.Until));
@@ -134,8 +141,9 @@ internal sealed class NameResolver(EvidenceSource source)
             : source.Nodes.Select(node => node.Name);
     }
 
-    private async Task<IEnumerable<ConnectionEnd>> ReadPodsAsync(IEnumerable<NodeName> nodes, ImmutableArray<string> namespaces) =>
-        (await source.QueryAsync(nodes, EvidenceRoutes.Pods, _ => source.Range with { Namespaces = namespaces })).Values.SelectMany(result => result.Pods);
+    private async Task<IEnumerable<ConnectionEnd>> ReadPodsAsync(IEnumerable<NodeName> nodes, ImmutableArray<string> namespaces, bool includeHostPods) =>
+        (await source.QueryAsync(nodes, EvidenceRoutes.Pods, _ => source.Range with { Namespaces = namespaces })).Values
+        .SelectMany(result => result.Pods.Concat(includeHostPods ? result.HostPods ?? [] : []));
 
     private async Task<ResolvedEndpoint?> FindServiceByIpAsync(IpAddress address, ushort? port)
     {
@@ -220,6 +228,8 @@ internal sealed class NameResolver(EvidenceSource source)
 
     private async Task<UnknownNameException> NotFoundErrorAsync(EndpointName name)
     {
+        if (name.Kind == EndpointKind.Node)
+            return NodeEnds.NotFound(source, name);
         if (source.IsHidden(name.Namespace))
         {
             var unknown = $"no connection between namespace {source.Team!.Namespace} and {name} is known since {DiagnosisText.Time(source.Range.Since)}.";

@@ -63,4 +63,36 @@ public enum Cause
 
     [JsonStringEnumMemberName("conntrackFull")]
     ConntrackFull,
+
+    /// <summary>Established connections are reset.</summary>
+    [JsonStringEnumMemberName("reset")]
+    Reset,
+
+    /// <summary>The server closes connections without a reply.</summary>
+    [JsonStringEnumMemberName("closed")]
+    Closed,
+
+    /// <summary>The server accepts connections, and does not reply.</summary>
+    [JsonStringEnumMemberName("noReply")]
+    NoReply,
+
+    /// <summary>Established connections make no progress.</summary>
+    [JsonStringEnumMemberName("stalled")]
+    Stalled,
+
+    /// <summary>The server's accept queue is full.</summary>
+    [JsonStringEnumMemberName("acceptQueue")]
+    AcceptQueue,
+
+    /// <summary>The client has no source port left.</summary>
+    [JsonStringEnumMemberName("sourcePorts")]
+    SourcePorts,
+
+    /// <summary>Attempts fail in the client's own network stack.</summary>
+    [JsonStringEnumMemberName("insidePod")]
+    InsidePod,
+
+    /// <summary>The client's resolver does not know the cluster's names.</summary>
+    [JsonStringEnumMemberName("dnsPolicy")]
+    DnsPolicy,
 }

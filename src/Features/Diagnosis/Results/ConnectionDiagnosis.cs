@@ -8,7 +8,8 @@ namespace Fabric.Diagnosis;
 /// <summary>Diagnoses why one source does or does not reach one destination.</summary>
 /// <remarks>A route is one client's connections to the destination. It has a leg for each target pod or endpoint.</remarks>
 /// <param name="lookups">The connections to the DNS resolvers.</param>
-internal sealed class ConnectionDiagnosis(EvidenceSource source, RoutePlan plan, List<RoutePlan> lookups)
+/// <param name="upstreams">The resolvers' own connections.</param>
+internal sealed class ConnectionDiagnosis(EvidenceSource source, RoutePlan plan, List<RoutePlan> lookups, List<RoutePlan> upstreams)
 {
     private const int MaxLegs = 64;
 
@@ -54,8 +55,9 @@ internal sealed class ConnectionDiagnosis(EvidenceSource source, RoutePlan plan,
     {
         var plan = await new RoutePlanner(source, MaxLegs).PlanAsync(connection);
         var lookups = await DnsDiagnosis.PlanAsync(source, plan);
-        var gaps = await Investigation.RunAsync(source, [plan, .. lookups]);
-        return new ConnectionDiagnosis(source, plan, lookups).BuildResult(gaps);
+        var upstreams = await UpstreamDiagnosis.PlanAsync(source, plan, lookups);
+        var gaps = await Investigation.RunAsync(source, [plan, .. lookups, .. upstreams]);
+        return new ConnectionDiagnosis(source, plan, lookups, upstreams).BuildResult(gaps);
     }
 
     private static bool FailsCompletely(ClientRoute route)
@@ -88,7 +90,7 @@ internal sealed class ConnectionDiagnosis(EvidenceSource source, RoutePlan plan,
     private IEnumerable<Incident> LookupIncidents()
     {
         var domain = plan.Connection.Target.Domain;
-        var errors = plan.Attempts.Where(a => domain is not null && $"{a.Flow.Lookup?.Name}.".StartsWith($"{domain}.", StringComparison.Ordinal));
+        var (errors, upstream) = (DnsDiagnosis.FailedLookups(plan), Incidents.Of(upstreams, source.Range.Since));
         return Incidents.Of(lookups, source.Range.Since).Where(incident => incident.Attempts > 0 || incident.Cause != Cause.Mtu && domain is not null)
             // Without a domain name in the query, ignore a DNS failure during which the client connected: it did not need the lookup.
             .Where(incident => domain is not null || !_successes.Exists(success => PeriodOf(incident).Contains(success.Time, -Attempt.Tolerance)))
@@ -97,7 +99,7 @@ internal sealed class ConnectionDiagnosis(EvidenceSource source, RoutePlan plan,
                 Reason = $"its DNS lookup fails: {incident.Reason}", IsDnsFailure = true,
                 Evidence = incident.Evidence.Insert(0, $"The DNS lookup uses {DiagnosisText.List(incident.Connections)}."),
             })
-            .Concat(DnsDiagnosis.ErrorIncidents(errors, _successes, source.EndTime));
+            .Concat(DnsDiagnosis.ErrorIncidents(errors, _successes, source.EndTime)).Select(incident => UpstreamDiagnosis.Explain(incident, upstream));
     }
 
     private static Period PeriodOf(Incident incident) => new(incident.From ?? DateTimeOffset.MinValue, incident.To ?? DateTimeOffset.MaxValue);
@@ -167,26 +169,26 @@ internal sealed class ConnectionDiagnosis(EvidenceSource source, RoutePlan plan,
             : legs.Exists(leg => !leg.IsFullyTraced) ? "its packets could not be traced through the pod network" : null;
         if (unknown is not null)
             return (DiagnosisStatus.Unknown, $"It is not known whether {From} reaches {To}: {unknown}.{earlier}");
-        var recent = _activeRoutes
-            .SelectMany(route => route.Attempts.Where(p => p.Attempt.IsSuccess && IsConclusive(route, p.Attempt, p.Leg)), (_, p) => p.Attempt).ToList();
-        if (recent.Count == 0)
+        var successes = new SuccessProof(source, _activeRoutes);
+        if (successes.Describe() is not { } proof)
             return (DiagnosisStatus.Allowed,
                 $"{From} is allowed to reach {To}, but no new connection was observed{(earlier.Length > 0 ? " since the failure" : "")}.{earlier}");
-        var proof = $"{DiagnosisText.Count(Math.Max(1, recent.Sum(a => a.Count)), "attempt")} succeeded, "
-            + $"the last at {DiagnosisText.Time(recent.Max(a => a.Time))}";
+        if (successes.FindDoubt() is { } doubt)
+            return (DiagnosisStatus.Allowed, $"{From} may not reach {To} now: {doubt}. Before, {proof}.{earlier}");
+
         return plan.IsTruncated || plan.Connection.Target.Domain is not null && lookups.Count == 0
             ? (DiagnosisStatus.Allowed, $"No failure from {From} to {To} is known, and {proof}. Parts of the path were not checked.{earlier}")
             : (DiagnosisStatus.Works, $"{From} reaches {To}{(earlier.Length > 0 ? " again" : "")}: {proof}.{earlier}");
-
-        // A success proves nothing for a replaced target, or if a failure has come since.
-        static bool IsConclusive(ClientRoute route, Attempt success, Leg? leg) =>
-            (leg is null || route.Legs.Exists(current => current.Period.IsOpen && current.Packet == leg.Packet))
-            && !route.Findings.Exists(finding => (finding.AppliesTo(leg) || finding.Leg!.Address == leg!.Address)
-                && (finding.Period.To - success.Time > Attempt.Tolerance || finding.Failures.Exists(f => f.Time > success.Time)));
     }
 
     private IEnumerable<string> Notes(DiagnosisStatus status)
     {
+        foreach (var note in _activeRoutes.SelectMany(route => route.BlindSpots).Distinct())
+            yield return note;
+        foreach (var note in status is DiagnosisStatus.Works or DiagnosisStatus.Allowed ? new SuccessProof(source, _activeRoutes).Notes() : [])
+            yield return note;
+        if (status == DiagnosisStatus.Allowed && OtherFailures.Describe(plan, source.EndTime) is { } elsewhere)
+            yield return elsewhere;
         // Behind another node's node port, only the endpoint's node knows which endpoint was chosen.
         var idle = _activeRoutes.SelectMany(route => route.Legs).Where(leg => leg.Period.IsOpen
             && !_successes.Exists(a => a.Flow.Target.Address == leg.Address) && !leg.TargetAttempts.Exists(arrival => arrival.IsSuccess));

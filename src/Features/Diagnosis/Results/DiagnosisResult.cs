@@ -56,6 +56,9 @@ public sealed record Incident(Cause Cause, string Reason, DateTimeOffset? From, 
 {
     private const int MaxConnections = 5;
 
+    /// <summary>An inference, as a sentence. <see cref="Reason"/> and <see cref="Evidence"/> have only what was observed.</summary>
+    public string? LikelyCause { get; init; }
+
     /// <summary>Whether it affected the DNS lookup rather than the connection itself.</summary>
     [JsonPropertyName("isOfLookup")]
     public bool IsDnsFailure { get; init; }

@@ -13,6 +13,12 @@ public static class DiagnosisText
     /// <summary>Formats a time in whole seconds, which is the precision of the observations.</summary>
     public static string Time(DateTimeOffset time) => Humanize.Time(time, DateTimeOffset.UtcNow).Split('.')[0];
 
+    public static string Duration(TimeSpan time) => Duration((long)time.TotalMilliseconds);
+
+    public static string Duration(long milliseconds) => milliseconds < 1000
+        ? string.Create(CultureInfo.InvariantCulture, $"{milliseconds} ms")
+        : Humanize.Duration(TimeSpan.FromMilliseconds(milliseconds));
+
     public static string Count(long count, string noun) => string.Create(CultureInfo.InvariantCulture, $"{count:N0} {noun}{(count == 1 ? "" : "s")}");
 
     public static string List(IEnumerable<string> items, string conjunction = "and") => items.Distinct().ToArray() switch

@@ -57,6 +57,7 @@ internal static class Incidents
             [.. parts.Select(p => $"{p.Plan.Connection.Source.Name} → {p.Plan.Connection.Target.Name} ({p.Route.PortName})").Distinct()],
             parts[0].Finding.Changes, [.. evidence.OfType<string>()], period.IsOpen ? latest.Finding.Remedy : null)
         {
+            LikelyCause = latest.Finding.LikelyCause,
             HadAttempts = attempts > 0 || LiesBetweenFailures(parts, period),
             LastFailure = parts.SelectMany(part => part.Finding.Failures).Max(failure => (DateTimeOffset?)failure.Time),
         };
@@ -92,6 +93,14 @@ internal static class Incidents
             : null;
     }
 
+    private static string DescribeOutcome(TrafficOutcome? outcome) => outcome switch
+    {
+        null => "denied",
+        TrafficOutcome.NoReply => "left without a reply",
+        TrafficOutcome.Untracked => "given up",
+        _ => TrafficOutcomes.NameOf(outcome.Value),
+    };
+
     private static string DescribeCounts(List<RouteFinding> parts, Period period, long attempts)
     {
         var failures = parts.SelectMany(part => part.Finding.Failures).ToList();
@@ -99,9 +108,17 @@ internal static class Incidents
             .ToList();
         var successesDuring = Attempt.CountDistinct(successes.Where(attempt => period.Contains(attempt.Time, -Attempt.Tolerance)));
         var successesBefore = Attempt.CountDistinct(successes.Where(attempt => attempt.Time - period.From < Attempt.Tolerance && attempt.Time < period.To));
+        if (failures.Count > 0 && failures.TrueForAll(failure => failure.Outcome == TrafficOutcome.NoSourcePort))
+            return $"It was last seen at {DiagnosisText.Time(failures.Max(a => a.Time))}.";
+        if (failures.Count > 0 && failures.TrueForAll(failure => failure.IsAfterHandshake))
+        {
+            var established = Attempt.CountDistinct(successes.Where(attempt => period.Contains(attempt.Time, Attempt.Tolerance)));
+            return $"{DiagnosisText.Count(Math.Max(1, attempts), "connection")} failed after the handshake, the last at "
+                + $"{DiagnosisText.Time(failures.Max(a => a.Time))}.{(established > 0 ? " New connections were still established." : "")}";
+        }
         var outcome = parts[0].Finding.Cause == Cause.Policy
             ? "denied"
-            : DiagnosisText.List(failures.Select(a => a.Outcome is { } o ? TrafficOutcomes.NameOf(o) : "denied"), "or");
+            : DiagnosisText.List(failures.Select(a => DescribeOutcome(a.Outcome)), "or");
         var failed = (attempts, parts[0].Finding.Cause) switch
         {
             ( > 0, _) =>

@@ -35,7 +35,7 @@ internal sealed class RestoredEvidence(RestoredNode node, DateTimeOffset? leftAt
     {
         return result switch
         {
-            PodList list => (T)(object)new PodList(ClosePods(list.Pods)),
+            PodList list => (T)(object)new PodList(ClosePods(list.Pods), ClosePods(list.HostPods ?? [])),
             NodeEvidence evidence => (T)(object)(evidence with
             {
                 Pods = ClosePods(evidence.Pods), Faults = [.. evidence.Faults.Select(fault => fault with { To = fault.To ?? end })],
@@ -50,10 +50,14 @@ internal sealed class RestoredEvidence(RestoredNode node, DateTimeOffset? leftAt
     /// <param name="start">The start of the later journal.</param>
     private static T Merge<T>(T earlier, T later, DateTimeOffset start) => (earlier, later) switch
     {
-        (PodList first, PodList second) => (T)(object)new PodList(MergePods(first.Pods, second.Pods, start)),
+        (PodList first, PodList second) =>
+            (T)(object)new PodList(MergePods(first.Pods, second.Pods, start), MergePods(first.HostPods ?? [], second.HostPods ?? [], start)),
         (ResolvedName first, ResolvedName second) => (T)(object)new ResolvedName([.. first.Answers, .. second.Answers]),
         (NodeEvidence first, NodeEvidence second) => (T)(object)new NodeEvidence(MergePods(first.Pods, second.Pods, start), second.LabeledPods,
-            [.. first.Faults, .. second.Faults], [.. first.Changes, .. second.Changes], [.. first.Scans, .. second.Scans], first.Gaps),
+            [.. first.Faults, .. second.Faults], [.. first.Changes, .. second.Changes], [.. first.Scans, .. second.Scans], first.Gaps)
+        {
+            PodStates = [.. first.PodStates, .. second.PodStates], Errors = [.. first.Errors, .. second.Errors],
+        },
         _ => later,
     };
 

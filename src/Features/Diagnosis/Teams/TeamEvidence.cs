@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Diagnostics;
 using Fabric.CommandLine;
 using Fabric.FlowRecords;
+using Fabric.Messages;
 using Fabric.Policy;
 
 namespace Fabric.Diagnosis;
@@ -60,9 +61,16 @@ internal sealed class TeamEvidence(TeamScope team, TeamPeers contacts)
     private NodeEvidence FilterNode(NodeEvidence node, EvidenceQuery query)
     {
         var pods = FilterPods(node.Pods, query);
-        var scans = node.Scans.Where(scan => pods.Any(pod => team.Owns(pod.Pod) && pod.Addresses.Contains(scan.Pod) && pod.Period.Contains(scan.At)));
+        var scans = node.Scans.Where(scan => IsOfTeamPod(scan.Pod, scan.At));
         return new NodeEvidence(pods, [.. node.LabeledPods.Where(pod => pod.Namespace == team.Namespace && pod.Last >= team.Since)], node.Faults,
-            FilterChanges(node.Changes), [.. scans], node.Gaps);
+            FilterChanges(node.Changes), [.. scans], node.Gaps)
+        {
+            PodStates = [.. node.PodStates.Where(pod => pod.Namespace == team.Namespace && pod.At >= team.Since)],
+            Errors = [.. node.Errors.Where(error => error.First >= team.Since && IsOfTeamPod(error.Address, error.Last))],
+        };
+
+        bool IsOfTeamPod(IpAddress? address, DateTimeOffset time) =>
+            pods.Any(pod => team.Owns(pod.Pod) && address is { } known && pod.Addresses.Contains(known) && pod.Period.Contains(time));
     }
 
     private ImmutableArray<ObjectChange> FilterChanges(ImmutableArray<ObjectChange> changes) =>
@@ -75,8 +83,10 @@ internal sealed class TeamEvidence(TeamScope team, TeamPeers contacts)
     {
         var flows = from flow in node.Flows
                     let buckets = flow.Buckets.RemoveAll(bucket => !IsVisible(flow.Flow, bucket.Attempts))
-                    where !buckets.IsEmpty
-                    select new FlowAttempts(_flows.Restrict(flow.Flow), buckets);
+                    let failures = (flow.SocketFailures ?? []).RemoveAll(bucket => !IsVisible(flow.Flow, bucket.Attempts))
+                    let tcp = (flow.Tcp ?? []).RemoveAll(bucket => !IsVisible(flow.Flow, new OutcomeCount(0, bucket.First, bucket.Last)))
+                    where buckets.Length + failures.Length + tcp.Length > 0
+                    select new FlowAttempts(_flows.Restrict(flow.Flow), buckets, failures, tcp);
         return new NodeAttempts(node.HasRecords, [.. flows], node.HasRecords ? node.Gaps : ["it has no readable flow records"]) { HasFaults = node.HasFaults };
     }
 

@@ -1,0 +1,48 @@
+using Fabric.Entities;
+using Fabric.Messages;
+
+namespace Fabric.Diagnosis;
+
+/// <summary>Resolves <c>node/NAME</c> to the node's own network.</summary>
+internal static class NodeEnds
+{
+    /// <returns>Null if there is no such node, or the user is limited to a namespace.</returns>
+    public static async Task<ResolvedEndpoint?> FindAsync(EvidenceSource source, EndpointName name)
+    {
+        if (source.Team is not null || source.Nodes.FirstOrDefault(node => node.Name.Value == name.Name) is not { } known)
+            return null;
+        var recorded = await source.QueryAsync(known.Name, EvidenceRoutes.Addresses, source.Range);
+        var addresses = known.Addresses.Union(recorded?.Addresses ?? []);
+        var membership = Period.Always with { To = known.LeftAt ?? DateTimeOffset.MaxValue };
+        return new ResolvedEndpoint($"{name}", [Of(known.Name, addresses, known.PodCidrs, membership)]);
+    }
+
+    public static ConnectionEnd Of(NodeState state, Period period) =>
+        Of(state.Agent?.Node, LocalNodeAddresses.Of(state.Bridge.Configured), state.Bridge.Configured?.PodCidrs ?? [], period);
+
+    /// <summary>The addresses by which others reach the node come first, and those of its gateway to the pods last.</summary>
+    public static ConnectionEnd Of(NodeName? node, IEnumerable<IpAddress> addresses, IEnumerable<Cidr> podCidrs, Period period) =>
+        new(node, null, [.. addresses.OrderBy(address => (podCidrs.Any(cidr => cidr.Contains(address)), address.IsV6))], period) { IsHost = true };
+
+    /// <summary>The addresses from which a node has connected; otherwise the one that it would use.</summary>
+    public static IEnumerable<IpAddress> SourcesOf(EvidenceSource source, ConnectionEnd host, HashSet<IpAddress> targets, List<Attempt> used)
+    {
+        if (used.Select(attempt => attempt.Flow.Source.Address).Intersect(host.Addresses).ToList() is [_, ..] seen)
+            return seen;
+        var possible = host.Addresses.Where(address => targets.Count == 0 || targets.Any(target => target.IsV6 == address.IsV6));
+        var isToPod = targets.Any(target => source.OwnerOf(target)?.HasAddress(target) == false);
+        // Address 2 of its pod CIDR is a node's source towards pods.
+        var towardsPods = source.Nodes.Where(node => node.Name == host.Node).SelectMany(node => node.PodCidrs).Where(cidr => cidr.Size > 2)
+            .Select(cidr => cidr.At(2));
+        return (isToPod ? possible.Intersect(towardsPods) : []).Concat(possible).Take(1);
+    }
+
+    public static UnknownNameException NotFound(EvidenceSource source, EndpointName name)
+    {
+        if (source.Team is not null)
+            return new UnknownNameException("only the cluster's administrators can ask about a node. Name a pod, a Service or an address.");
+        var similar = UnknownNameException.FindSimilarNames(name.Name, source.Nodes.Select(node => $"node/{node.Name}"));
+        return new UnknownNameException($"no {name} is known. "
+            + (similar.Length > 0 ? $"Did you mean {DiagnosisText.List(similar, "or")}?" : "kubectl get nodes lists them."));
+    }
+}
