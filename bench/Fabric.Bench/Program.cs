@@ -49,6 +49,7 @@ var benchmarks = new (string Name, bool NeedsLab, Func<Results, Task> Run)[]
     ("routing", true, results => RoutingBenchmark.RunAsync(results, Math.Max(1, rounds / 12))),
     ("encryption", true, results => EncryptionBenchmark.RunAsync(results, Math.Max(1, rounds / 12))),
     ("bgp", true, results => BgpBenchmark.RunAsync(results, Math.Max(1, rounds / 12))),
+    ("sockets", true, results => SocketBenchmark.RunAsync(results, rounds)),
     ("traffic", true, results => TrafficBenchmark.ConnectAsync(results, Math.Max(1, rounds / 20))),
     ("conntrack", true, results => ConntrackBenchmark.RunAsync(results, build, Math.Max(1, rounds / 6))),
     ("counts", true, KernelCountsBenchmark.RunAsync),

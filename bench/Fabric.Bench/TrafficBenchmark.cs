@@ -19,8 +19,11 @@ internal static class TrafficBenchmark
     public static Task ConnectAsync(Results results, int rounds)
     {
         var datapath = $"{LabDatapath.Default.Name} datapath";
-        using var with = new FabricNode(LabDatapath.Default, null, "--remoting-address", "off");
+        // A subscription to closed sockets would slow down both nodes, so SocketBenchmark measures that part.
+        using var with = new FabricNode(LabDatapath.Default, null, "--remoting-address", "off", "--flow-records-sockets", "off");
         using var without = new FabricNode(LabDatapath.Default, null, "--remoting-address", "off", "--flow-records", "off");
+        with.StartAgent();
+        without.StartAgent();
         using var recorded = PairOn(with);
         using var plain = PairOn(without);
         var before = with.Agent.ProcessorTime - without.Agent.ProcessorTime;
@@ -45,9 +48,8 @@ internal static class TrafficBenchmark
         }
     }
 
-    private static PodPair PairOn(FabricNode node)
+    public static PodPair PairOn(FabricNode node)
     {
-        node.StartAgent();
         LabNamespace[] pods = [LabNamespace.Create("pod"), LabNamespace.Create("pod")];
         node.Cni.Add("server", pods[0]);
         node.Cni.Add("client", pods[1]);
