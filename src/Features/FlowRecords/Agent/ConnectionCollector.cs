@@ -14,6 +14,7 @@ internal sealed class ConnectionCollector(KernelConnections kernel, UserspaceCon
 {
     private (long At, TimeSpan Duration)? _lastKernelDump, _lastUserspaceDump;
     private (DateTimeOffset Kernel, DateTimeOffset Userspace) _dumpedAt = (DateTimeOffset.MaxValue, DateTimeOffset.MaxValue);
+    private TimeSpan _userspaceDuration;
 
     /// <summary>Why connections are not recorded; null if they are.</summary>
     public string? Fault { get; private set; }
@@ -47,7 +48,9 @@ internal sealed class ConnectionCollector(KernelConnections kernel, UserspaceCon
             _dumpedAt.Userspace = time.GetUtcNow();
             if (isUserspace)
                 await DumpUserspaceAsync(state, cancellationToken);
-            _lastUserspaceDump = (began, time.GetElapsedTime(began));
+            // One slow dump shows a busy machine rather than a large table, and must not leave a long gap.
+            var duration = time.GetElapsedTime(began);
+            (_lastUserspaceDump, _userspaceDuration) = ((began, duration < _userspaceDuration ? duration : _userspaceDuration), duration);
         }
         DateTimeOffset[] readUntil = [kernel.HasEvents ? socketsReadAt : _dumpedAt.Kernel, isUserspace ? _dumpedAt.Userspace : socketsReadAt];
         observations.Release(readUntil.Min(), isIndexComplete: Fault is null && kernel.Sampling == 1 && !denied.IsLosing, kernel.Host, time.GetUtcNow());

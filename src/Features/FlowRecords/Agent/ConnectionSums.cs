@@ -26,6 +26,8 @@ internal sealed class ConnectionSums(NodeName node, TimeProvider time)
 
     public bool IsEmpty => _sums.Count == 0;
 
+    public bool LeavesPodNetwork(in ConnectionKey key) => IsOfDefaultNetwork(key) && IsInternal(key.Source) && !IsInternal(key.Target);
+
     /// <param name="began">When the attempts began.</param>
     public void Add(ConnectionKey key, TrafficOutcome outcome, long attempts, DateTimeOffset began)
     {
@@ -44,7 +46,7 @@ internal sealed class ConnectionSums(NodeName node, TimeProvider time)
     {
         // A scan of the node must not displace the external addresses of its pods' flows.
         var external = key is { Zone: 0, OriginalTarget: null } ? _externalOfHost : _external;
-        if (key.Zone == DefaultZone || key.Zone is 0 or ServiceLayout.ServiceZone)
+        if (IsOfDefaultNetwork(key))
             key = key with { Source = LimitExternalAddress(key.Source, external, at), Target = LimitExternalAddress(key.Target, external, at) };
         if (_sums.Count >= MaxKeys && !_sums.ContainsKey(key))
         {
@@ -74,13 +76,22 @@ internal sealed class ConnectionSums(NodeName node, TimeProvider time)
         return losses;
     }
 
-    private IpAddress LimitExternalAddress(IpAddress address, HashSet<IpAddress> external, DateTimeOffset at)
+    private bool IsOfDefaultNetwork(in ConnectionKey key) => key.Zone == DefaultZone || key.Zone is 0 or ServiceLayout.ServiceZone;
+
+    private bool IsInternal(IpAddress address)
     {
         foreach (var cidr in InternalCidrs)
         {
             if (cidr.Contains(address))
-                return address;
+                return true;
         }
+        return false;
+    }
+
+    private IpAddress LimitExternalAddress(IpAddress address, HashSet<IpAddress> external, DateTimeOffset at)
+    {
+        if (IsInternal(address))
+            return address;
         if (at.UtcTicks / TimeSpan.TicksPerMinute is var minute && minute > _minute)
         {
             _minute = minute;

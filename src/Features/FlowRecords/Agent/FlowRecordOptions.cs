@@ -7,12 +7,16 @@ namespace Fabric.FlowRecords.Agent;
 /// <param name="MaxEvents">The number of conntrack events per second above which they are sampled.</param>
 public sealed record FlowRecordOptions(bool IsOn, Retention Retention, int MaxEvents, ImmutableArray<FlowExportTarget> Exports)
 {
+    /// <summary>Whether the TCP sockets and protocol counters of the host and its pods are read.</summary>
+    public bool ReadsSockets { get; init; } = true;
+
     public static OptionSpec[] Specs =>
     [
         new("flow-records", "on|off", "Record the connections of this node's pods, for fabric observe, the web UI and exports.", "on"),
         new("flow-records-retention", "TIME", "How long flow records are kept.", "7d"),
         new("flow-records-size", "SIZE", "The size above which the oldest flow records are dropped early.", "256MiB"),
         new("flow-records-rate", "N", "The conntrack events per second above which flow records are sampled. A connection has two to six.", "50000"),
+        new("flow-records-sockets", "on|off", "Read the pods' and the node's TCP sockets, to record failures after the handshake.", "on"),
         new("flow-export", "URL[,…]", "Where to send flow records: file:///PATH, ipfix://HOST[:PORT], or an OTLP collector's http(s) URL.", ""),
     ];
 
@@ -31,7 +35,10 @@ public sealed record FlowRecordOptions(bool IsOn, Retention Retention, int MaxEv
             }
         }
         var options = new FlowRecordOptions(
-            values.IsOn("flow-records"), values.RetentionOf("flow-records"), values.Number("flow-records-rate", 10, 1_000_000), exports.ToImmutable());
+            values.IsOn("flow-records"), values.RetentionOf("flow-records"), values.Number("flow-records-rate", 10, 1_000_000), exports.ToImmutable())
+        {
+            ReadsSockets = values.IsOn("flow-records-sockets"),
+        };
         if (!options.IsOn && exports.Count > 0)
             values.Fail("flow-export", "there is nothing to export; set --flow-records on");
         return options;

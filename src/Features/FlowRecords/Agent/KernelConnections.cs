@@ -98,7 +98,10 @@ internal sealed class KernelConnections(ConnectionSums sums, OutcomeHints hints,
 
     private void OnCreated(ConntrackReport report)
     {
-        if (KeyOf(report) is not { } key)
+        var key = Parse(report);
+        if (key is { Zone: 0, OriginalTarget: null } && sums.LeavesPodNetwork(key))
+            hints.OnForwarded(key, report.Entry.Original.SourcePort);
+        if (!IsRecorded(key))
             return;
         sums.Add(key, new TrafficCounts(Sampling), _now);
         hints.OnConnectionCreated(key, report.Entry.Original.SourcePort);
@@ -150,19 +153,21 @@ internal sealed class KernelConnections(ConnectionSums sums, OutcomeHints hints,
     }
 
     /// <returns>Null for a connection that is recorded from another entry, or not at all.</returns>
-    private ConnectionKey? KeyOf(ConntrackReport report)
+    private ConnectionKey? KeyOf(ConntrackReport report) => Parse(report) is var key && IsRecorded(key) ? key : null;
+
+    private bool IsRecorded(in ConnectionKey key) =>
+        key.Zone == 0 ? key.OriginalTarget is not null || Host.Includes(key) : key.Zone != ServiceLayout.MasqueradeZone;
+
+    private static ConnectionKey Parse(ConntrackReport report)
     {
         var (zone, protocol, original, reply) = report.Entry;
         var isTranslated = !original.Destination.Equals(reply.Source) || original.DestinationPort != reply.SourcePort;
-        if (zone == ServiceLayout.MasqueradeZone)
-            return null;
-        var key = new ConnectionKey(zone, protocol, IpAddress.From(original.Source), IpAddress.From(reply.Source), reply.SourcePort)
+        return new ConnectionKey(zone, protocol, IpAddress.From(original.Source), IpAddress.From(reply.Source), reply.SourcePort)
         {
             OriginalTarget = isTranslated ? (IpAddress.From(original.Destination), original.DestinationPort) : null,
             TranslatedSource = original.Source.Equals(reply.Destination) ? null : IpAddress.From(reply.Destination),
             Mark = zone == 0 ? 0 : report.Mark,
         };
-        return zone != 0 || isTranslated || Host.Includes(key) ? key : null;
     }
 
     /// <summary>Whether the server answered. SCTP needs the ASSURED flag, because conntrack counts an abort as a reply.</summary>

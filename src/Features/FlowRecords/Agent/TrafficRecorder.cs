@@ -62,7 +62,7 @@ internal sealed class TrafficRecorder : IAgentPart, IStatusSource, IConnectionRe
     private readonly OutcomeHints _hints = new();
     private readonly LookupFailures _lookups;
     private readonly Dictionary<OpenKey, DateTimeOffset> _seenOpen = [];
-    private Dictionary<TrafficFlow, TrafficRecord> _pending = [];
+    private Dictionary<(TrafficFlow Flow, bool IsAfterFailure), TrafficRecord> _pending = [];
     private HashSet<OpenKey> _open = [];
     private long? _flushedAt;
     private bool _isRunning;
@@ -76,7 +76,7 @@ internal sealed class TrafficRecorder : IAgentPart, IStatusSource, IConnectionRe
         _kernel = new KernelConnections(_sums, _hints, new Sysctl(options.SysctlDir), options.FlowRecords!.MaxEvents, time);
         (_errorListeners, _agentPort) = ([.. errorListeners], options.RemotingAddress?.Port ?? NodeOptions.RemotingPort);
         var observations = new SocketObservations(_sums, _hints.Connections);
-        _sockets = new SocketMonitor(observations, _hints.Errors, time);
+        _sockets = new SocketMonitor(observations, _hints.Errors, time) { IsOn = options.FlowRecords!.ReadsSockets };
         _denied = new DeniedPackets(_sums, _hints.Connections, token => MeterDropsAsync(ovs, token), time);
         _collector = new ConnectionCollector(_kernel, new UserspaceConnections(_sums, _hints, options.OvsRunDir, time), _denied, _sockets, observations, time);
         _resolver = new FlowResolver(_node, options.NoMasqueradeCidrs);
@@ -207,8 +207,10 @@ internal sealed class TrafficRecorder : IAgentPart, IStatusSource, IConnectionRe
         {
             if (record.Counts.Open > 0)
                 _seenOpen[OpenKey.Of(record.Flow)] = record.Last;
-            if (_pending.TryGetValue(record.Flow, out var earlier) || _pending.Count < ConnectionSums.MaxKeys)
-                _pending[record.Flow] = earlier?.Plus(record) ?? record;
+            // What follows a failure gets a record of its own, whose times show whether the failure comes and goes.
+            var key = (record.Flow, _pending.TryGetValue((record.Flow, false), out var first) && LaterSuccesses.StartOf(first) < record.Last);
+            if (_pending.TryGetValue(key, out var earlier) || _pending.Count < ConnectionSums.MaxKeys)
+                _pending[key] = earlier?.Plus(record) ?? record;
             else
                 _sums.RecordLoss(TrafficLossKind.Flows, Math.Max(1, record.Counts.Connections));
         }
@@ -222,7 +224,7 @@ internal sealed class TrafficRecorder : IAgentPart, IStatusSource, IConnectionRe
         var pending = _pending.Values.Select(_resolver.WithoutTranslated).OfType<TrafficRecord>()
             .ToLookup(record => isLast || record.Flow.HasEndpoint || record.Flow.Verdict == TrafficVerdict.Denied || now - record.First > 2 * s_idleInterval);
         var (records, losses) = (await _namer.ResolveNamesAsync(_node, [.. pending[true]], cancellationToken), _sums.TakeLosses());
-        _pending = pending[false].ToDictionary(record => record.Flow);
+        _pending = pending[false].GroupBy(record => record.Flow).ToDictionary(flow => (flow.Key, false), flow => flow.Aggregate((a, b) => a.Plus(b)));
         foreach (var listener in _listeners)
             listener.Add(records, losses);
         _resolver.RemoveExpired(now);

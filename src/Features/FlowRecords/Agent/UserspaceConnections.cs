@@ -10,11 +10,11 @@ namespace Fabric.FlowRecords.Agent;
 /// <param name="runDirectory">The directory of ovs-vswitchd's control socket.</param>
 internal sealed class UserspaceConnections(ConnectionSums sums, OutcomeHints hints, string runDirectory, TimeProvider time)
 {
-    /// <summary>The timeout of UDP and ICMP entries with a reply. Without one it is 60 s, and nothing else tells them apart.</summary>
-    private const int RepliedSeconds = 30;
+    /// <summary>The timeouts of UDP and ICMP entries with and without a reply. Nothing else tells them apart.</summary>
+    private const int RepliedSeconds = 30, UnrepliedSeconds = 60;
 
     /// <summary>Up to this age, an unreplied entry's remaining timeout exceeds that of a replied one. Dumps must be at most this far apart.</summary>
-    private static readonly TimeSpan s_maxDecidableAge = TimeSpan.FromSeconds(14);
+    private static readonly TimeSpan s_maxDecidableAge = TimeSpan.FromSeconds(28);
 
     /// <summary>How long Open vSwitch keeps a closed connection. Dumps at longer intervals miss some connections.</summary>
     private static readonly TimeSpan s_closedEntryLifetime = TimeSpan.FromSeconds(30);
@@ -68,8 +68,11 @@ internal sealed class UserspaceConnections(ConnectionSums sums, OutcomeHints hin
             hints.Connections.Add(key, entry.SourcePort);
         if (isNew || isOpen)
             sums.Add(key, new TrafficCounts(isNew ? 1 : 0, isOpen ? 1 : 0), now);
+        // The time that an unreplied datagram's entry has left gives its age, which matters after a late dump. The time is rounded to seconds.
+        var isUnreplied = c.Protocol is not (PortRange.Tcp or PortRange.Sctp) && entry.TimeoutSeconds > RepliedSeconds;
+        var age = TimeSpan.FromSeconds(isUnreplied ? Math.Max(0, UnrepliedSeconds - 1 - (long)entry.TimeoutSeconds) : 0);
         if (isNew && (c.Protocol == PortRange.Tcp || !(now - _dumpedAt > s_maxDecidableAge)))
-            _attempts.Begin((ulong)id, 1, now);
+            _attempts.Begin((ulong)id, 1, now - age);
         RecordOutcome((ulong)id, key, entry, isBaseline, now);
     }
 

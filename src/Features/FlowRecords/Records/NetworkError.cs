@@ -78,6 +78,18 @@ public enum NetworkErrorKind
     [JsonStringEnumMemberName("noSockets")]
     NoSockets,
 
+    /// <summary>A connection to a loopback address failed.</summary>
+    [JsonStringEnumMemberName("localhost")]
+    Localhost,
+
+    /// <summary>An attempt to an address outside the pod network got no answer, and the host's conntrack has no entry for it.</summary>
+    [JsonStringEnumMemberName("notForwarded")]
+    NotForwarded,
+
+    /// <summary>The same with an entry, so the host sent it on. The sender is the address that it had then.</summary>
+    [JsonStringEnumMemberName("forwarded")]
+    Forwarded,
+
     /// <summary>An attempt was answered by ICMP "network unreachable".</summary>
     [JsonStringEnumMemberName("icmpNoRoute")]
     IcmpNoRoute,

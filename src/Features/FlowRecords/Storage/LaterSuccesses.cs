@@ -7,7 +7,7 @@ namespace Fabric.FlowRecords;
 /// A minute's row has only its first and last success. These further times tell an outage that has ended from failures that come and go. They are stored
 /// among the outcomes, with a count of 0 and kinds that no <see cref="TrafficOutcome"/> has.
 /// </remarks>
-internal sealed class LaterSuccesses
+public sealed class LaterSuccesses
 {
     public const int EstablishedKind = 101, RepliesKind = 102;
 
@@ -15,6 +15,10 @@ internal sealed class LaterSuccesses
 
     private readonly Dictionary<(IpAddress Source, IpAddress Target, byte Protocol, ushort Port), DateTimeOffset> _firstFailures = [];
     private long _minute;
+
+    /// <summary>From when a success follows the record's failures; null if it has none. Attempts overlap, and their times are not exact.</summary>
+    public static DateTimeOffset? StartOf(TrafficRecord record) => record.Outcomes.Failed == 0 ? null
+        : record.Outcomes.Entries().Where(entry => entry.Outcome != TrafficOutcome.Established).Min(entry => entry.Attempts.First).AddSeconds(2);
 
     /// <summary>Call it with all records of a batch before <see cref="Find"/>: a failure and a success may belong to different flows of a Service.</summary>
     public void Observe(TrafficRecord record)
@@ -24,8 +28,8 @@ internal sealed class LaterSuccesses
             _minute = minute;
             _firstFailures.Clear();
         }
-        if (record.Outcomes.Failed > 0 && _firstFailures.Count < MaxDestinations)
-            _firstFailures.TryAdd(KeyOf(record.Flow), record.Outcomes.Entries().Where(o => o.Outcome != TrafficOutcome.Established).Min(o => o.Attempts.First));
+        if (StartOf(record) is { } start && _firstFailures.Count < MaxDestinations && !(_firstFailures.GetValueOrDefault(KeyOf(record.Flow), start) < start))
+            _firstFailures[KeyOf(record.Flow)] = start;
     }
 
     public IEnumerable<(int Kind, OutcomeCount Times)> Find(TrafficRecord record)

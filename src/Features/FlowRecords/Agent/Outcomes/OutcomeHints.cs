@@ -17,6 +17,7 @@ internal sealed class OutcomeHints
     private readonly Channel<IcmpError> _queue = Channel.CreateBounded<IcmpError>(MaxQueued);
     private readonly RecentMap<TrafficOutcome?> _errors = new(Capacity, s_retention);
     private readonly RecentMap<bool> _translated = new(Capacity, s_retention);
+    private readonly RecentMap<IpAddress?> _forwarded = new(Capacity, s_retention);
 
     public ConnectionIndex Connections { get; } = new();
 
@@ -36,6 +37,7 @@ internal sealed class OutcomeHints
     {
         _errors.Expire(now);
         _translated.Expire(now);
+        _forwarded.Expire(now);
         while (_queue.Reader.TryRead(out var error))
         {
             var (source, target, protocol, port) = error.Connection;
@@ -51,6 +53,21 @@ internal sealed class OutcomeHints
         Connections.Add(key, sourcePort);
         if (key is { Zone: 0, OriginalTarget: var (address, port) })
             _translated.Set(IdOf(key.Protocol, key.Source, sourcePort, address, port), true);
+    }
+
+    /// <summary>The host's conntrack confirms an entry only once the first packet has passed all its chains.</summary>
+    public void OnForwarded(in ConnectionKey key, ushort sourcePort) =>
+        _forwarded.Set(IdOf(key.Protocol, key.Source, sourcePort, key.Target, key.Port), key.TranslatedSource ?? key.Source);
+
+    /// <summary>Notes whether the host sent on a pod's unanswered attempt to an address outside the pod network.</summary>
+    public void OnUnansweredOutside(in ConnectionKey key, ushort sourcePort, DateTimeOffset began)
+    {
+        var sentAs = key.Zone == 0 ? key.TranslatedSource ?? key.Source : _forwarded.Get(IdOf(key.Protocol, key.Source, sourcePort, key.Target, key.Port));
+        if (key.Port > 0 && (sentAs is not null || SeesAllTranslations && _forwarded.IsComplete))
+        {
+            var kind = sentAs is null ? NetworkErrorKind.NotForwarded : NetworkErrorKind.Forwarded;
+            Errors.Add(new NetworkError(kind, key.Source, began, began, 1) { Peer = key.Target, Port = key.Port, Sender = sentAs });
+        }
     }
 
     /// <summary>The attempt's ICMP error, if any. For an endpoint outside the pod network, the bridge sees it only with the Service's address.</summary>

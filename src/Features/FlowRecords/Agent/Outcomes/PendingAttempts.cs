@@ -102,6 +102,8 @@ internal sealed class PendingAttempts(ConnectionSums sums, OutcomeHints hints)
             RememberServer(key, now);
         // If kube-proxy translated the attempt, it is counted with the host's conntrack entry instead.
         var isTranslated = hints.IsTranslated(key, sourcePort);
+        if (isTranslated != true && error is null && sums.LeavesPodNetwork(key))
+            hints.OnUnansweredOutside(key, sourcePort, attempt.StartedAt);
         if (isTranslated != true)
             sums.Add(key with { IsUntranslated = isTranslated == false }, error ?? TrafficOutcome.Unanswered, attempt.Weight, attempt.StartedAt);
         return true;

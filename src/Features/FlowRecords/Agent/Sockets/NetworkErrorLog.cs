@@ -28,7 +28,7 @@ internal sealed class NetworkErrorLog
                 return;
             _entries[key] = entry = new Entry();
         }
-        entry.Pending = entry.Pending is { } earlier ? earlier with { Last = error.Last, Count = earlier.Count + error.Count } : error;
+        entry.Pending = entry.Pending is { } earlier ? Sum(earlier, error) : error;
         entry.SeenAt = error.Last;
     }
 
@@ -50,6 +50,11 @@ internal sealed class NetworkErrorLog
         }
         return due;
     }
+
+    private static NetworkError Sum(NetworkError one, NetworkError other) => one with
+    {
+        First = one.First < other.First ? one.First : other.First, Last = one.Last > other.Last ? one.Last : other.Last, Count = one.Count + other.Count,
+    };
 
     private sealed class Entry
     {

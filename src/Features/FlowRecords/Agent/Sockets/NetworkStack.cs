@@ -1,3 +1,4 @@
+using System.Net;
 using Fabric.Linux;
 using Fabric.Linux.Netlink;
 using Fabric.Linux.Sockets;
@@ -111,7 +112,12 @@ internal sealed class NetworkStack : IDisposable
 
     private int ReadEvents(DateTimeOffset now) => _closed!.Read(socket =>
     {
-        if (socket.Remote.Port != 0 && !_census.IsServer(socket))
+        if (socket is { Remote.Port: > 0, Info.BytesAcknowledged: 0, Info.BytesReceived: 0 } && IPAddress.IsLoopback(socket.Remote.Address))
+        {
+            if (_address is not null && !_census.IsServer(socket))
+                _errors.Add(new NetworkError(NetworkErrorKind.Localhost, _address, now, now, 1) { Port = (ushort)socket.Remote.Port });
+        }
+        else if (socket.Remote.Port != 0 && !_census.IsServer(socket))
             Tracker.OnClientClosed(socket, () => _sockets!.StateOf(socket.Local, socket.Remote) is TcpState.TimeWait or TcpState.FinWait2, now);
     }, MaxEvents);
 

@@ -40,6 +40,9 @@ internal sealed class SocketMonitor(SocketObservations observations, NetworkErro
     private DateTimeOffset _steppedAt;
     private bool _isBusy;
 
+    /// <summary>If false, each query reports that the sockets were not read.</summary>
+    public required bool IsOn { get; init; }
+
     /// <summary>Why the host's sockets can't be read; null if they can.</summary>
     public string? Fault { get; private set; }
 
@@ -47,6 +50,12 @@ internal sealed class SocketMonitor(SocketObservations observations, NetworkErro
     public void Read(NodeState state, bool isQuery)
     {
         var now = time.GetUtcNow();
+        if (!IsOn)
+        {
+            if (isQuery)
+                errors.Add(new NetworkError(NetworkErrorKind.NoSockets, null, now, now, 1));
+            return;
+        }
         var elapsed = Math.Clamp((now - _steppedAt).TotalSeconds, 0.2, 10);
         _steppedAt = now;
         UpdateStacks(state, now);
