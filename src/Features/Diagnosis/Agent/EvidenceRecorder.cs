@@ -26,6 +26,7 @@ internal sealed class EvidenceRecorder(Func<CancellationToken, Task<FeatureJourn
     private readonly List<ObjectChange> _changes = [];
     private readonly List<ListenerScan> _scans = [];
     private readonly List<NetworkError> _errors = [];
+    private readonly List<RouteScan> _routes = [];
     private FeatureJournalWriter? _journal;
     private string? _error;
     private bool _isDirty, _isClosed;
@@ -45,6 +46,8 @@ internal sealed class EvidenceRecorder(Func<CancellationToken, Task<FeatureJourn
     public void Add(ObjectChange change) => Enqueue(_changes, change);
 
     public void Add(ListenerScan scan) => Enqueue(_scans, scan);
+
+    public void Add(RouteScan route) => Enqueue(_routes, route);
 
     public void Add(IReadOnlyCollection<NetworkError> errors)
     {
@@ -121,17 +124,19 @@ internal sealed class EvidenceRecorder(Func<CancellationToken, Task<FeatureJourn
 
     private IEnumerable<IEvent> PendingEvents(EvidenceState recorded)
     {
-        if (_faults.Count + _changes.Count + _scans.Count + _errors.Count > 0)
+        if (_faults.Count + _changes.Count + _scans.Count + _errors.Count + _routes.Count > 0)
         {
             var written = EvidenceRecorded.Empty with
             {
                 Faults = [.. _faults], Changes = [.. _changes], Scans = [.. _scans], Errors = _errors.Count == 0 ? null : [.. _errors],
+                Routes = _routes.Count == 0 ? null : [.. _routes],
             };
             yield return written;
             _faults.RemoveRange(0, written.Faults.Length);
             _changes.RemoveRange(0, written.Changes.Length);
             _scans.RemoveRange(0, written.Scans.Length);
             _errors.RemoveRange(0, written.Errors?.Length ?? 0);
+            _routes.RemoveRange(0, written.Routes?.Length ?? 0);
         }
         foreach (var change in (PodChanges?.Invoke(recorded) ?? []).Concat(ServiceChanges?.Invoke(recorded) ?? []))
             yield return change;

@@ -13,8 +13,8 @@ namespace Fabric.Diagnosis.Agent;
 /// <param name="traffic">Null if flow records are off.</param>
 /// <param name="api">Null without Kubernetes.</param>
 internal sealed class EvidenceServer(
-    NodeReader reader, EventLoop loop, EvidenceRecorder recorder, ListenerScanner scanner, TimeProvider time, ITrafficFile? traffic = null,
-    IKubernetesApi? api = null) : IAdminRoutes
+    NodeReader reader, EventLoop loop, EvidenceRecorder recorder, ListenerScanner scanner, RouteScanner routes, TimeProvider time,
+    ITrafficFile? traffic = null, IKubernetesApi? api = null) : IAdminRoutes
 {
     private const int PageSize = 500;
 
@@ -58,6 +58,7 @@ internal sealed class EvidenceServer(
         await (traffic?.FlushAsync(CancellationToken.None) ?? Task.CompletedTask);
         scanner.AddHost();
         await scanner.FlushAsync();
+        await routes.FlushAsync();
         await recorder.FlushAsync();
     }
 

@@ -18,6 +18,9 @@ internal static class BlindSpots
         var ofClient = errors.CurrentErrorsOf(route.Client).ToList();
         if (route.Client.HostPod is { } hostPod)
             route.BlindSpots.Add($"{hostPod} uses its node's network, so these are the connections of all programs on {route.Client.Node}.");
+        var ofNode = errors.CurrentErrorsOf(route.Client with { Pod = null, Addresses = [], Period = Period.Always });
+        if (ofNode.Any(error => error.Kind == NetworkErrorKind.NoSockets))
+            route.BlindSpots.Add($"Node {route.Client.Node} does not read sockets, so only the handshakes of its clients were checked.");
         if (route.Client.Pod is null)
             return;
         if (pods.StatesOf(route.Client, 0) is [.., { RuntimeClass: { } runtime }] && route.Traffic.Count == 0)

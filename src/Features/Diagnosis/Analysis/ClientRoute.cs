@@ -45,6 +45,9 @@ internal sealed class ClientRoute(ConnectionEnd client, IpAddress source, Packet
     /// <summary>Observations that contradict its successes, though no connection is known to have failed. Each completes a sentence.</summary>
     public List<string> Doubts { get; } = [];
 
+    /// <summary>What its client does instead of connecting, a sentence each.</summary>
+    public List<string> Hints { get; } = [];
+
     /// <summary>What could not be observed of its connections, a sentence each.</summary>
     public List<string> BlindSpots { get; } = [];
 

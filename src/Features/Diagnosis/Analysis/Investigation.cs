@@ -11,6 +11,7 @@ internal static class Investigation
     public static async Task<List<EvidenceGap>> RunAsync(EvidenceSource source, List<RoutePlan> plans)
     {
         var routes = plans.SelectMany(plan => plan.Routes).ToList();
+        await NodeEnds.FindTargetNodesAsync(source, routes);
         var nodes = routes.SelectMany(route => route.Nodes).ToHashSet();
         await using var journals = new ReplayedJournals(source);
         var reading = source.QueryAsync([.. nodes, source.LocalNode], EvidenceRoutes.Node, _ => source.Range);
@@ -35,12 +36,17 @@ internal static class Investigation
             await HostPortFindings.RefineAsync(source, route);
             pods.Refine(route);
             errors.Refine(route);
+            await new OutsideFindings(source, evidence, errors).RefineAsync(route);
             new RuledOut(evidence, pods).AddTo(route);
             BlindSpots.AddTo(route, errors, pods);
         }
         foreach (var plan in plans)
             await InheritedDenials.RefineAsync(source, plan);
-        plans.ForEach(plan => DnsPolicyFindings.AddTo(plan, pods));
+        foreach (var plan in plans)
+        {
+            DnsPolicyFindings.AddTo(plan, pods);
+            OtherDestinationFindings.AddTo(plan, errors, source.EndTime);
+        }
         // A team (a namespace-scoped user) may see only its own routes.
         if (source is { Team: { } team, Contacts: { } contacts })
             plans.ForEach(new TeamRouteFilter(source, team, contacts).Apply);

@@ -20,6 +20,7 @@ internal sealed class NetworkErrorFindings(EvidenceSource source, IReadOnlyDicti
                 route.Findings[i] = Refine(route, finding, new Period(first.Time, failures[^1].Time));
         }
         AddMissingRoute(route);
+        AddDroppedDatagrams(route);
     }
 
     /// <summary>The errors of a pod, or of its node's own network for any other end.</summary>
@@ -64,7 +65,7 @@ internal sealed class NetworkErrorFindings(EvidenceSource source, IReadOnlyDicti
         Cause = Cause.AcceptQueue,
         Reason = $"the accept queue of {Workloads.FromPodName($"{leg.Target}")} on tcp/{leg.Port} is full",
         IsUnexplained = false,
-        Evidence = [$"Its kernel dropped handshakes{(error.Limit > 0 ? $", because {error.Limit:N0} connections (the backlog) waited to be accepted" : "")}."],
+        Evidence = [$"Its kernel dropped handshakes{(error.Limit > 0 ? $", because its backlog of {error.Limit:N0} was reached" : "")}."],
         LikelyCause = "The server accepts connections more slowly than they come: it is overloaded, throttled or hung, or its backlog is too small.",
         Remedy = new Remedy("Add replicas or workers. For short bursts, raise the server's listen backlog and net.core.somaxconn."),
     };
@@ -76,8 +77,12 @@ internal sealed class NetworkErrorFindings(EvidenceSource source, IReadOnlyDicti
             || (error.Peer, error.Port) == (last.Flow.RequestedAddress, last.RequestedPort));
         if (finding.Cause == Cause.SourcePorts)
             return toTarget.FindLast(error => error.Limit > 0) is { } ports ? SourcePorts(finding, ports) : finding;
-        if (finding is { Cause: Cause.Unreachable or Cause.Refused or Cause.NoListener, Leg: { } target }
-            && toTarget.FindLast(error => error.Sender is not null) is { } icmp)
+        // A Service proxy answers with ICMP errors too, when it has no endpoint. Those are about the Service's address, and not about a pod's.
+        var isNearEmptyService = route.Findings.Exists(other => other.Cause == Cause.NoEndpoint
+            && (other.Period.Contains(period.From, s_currentTime) || other.Period.Contains(period.To, s_currentTime)));
+        if (finding is { Cause: Cause.Unreachable, Leg: not null } or { Cause: Cause.Refused or Cause.NoListener, IsUnexplained: true, Leg: not null }
+            && finding.Leg is var target && toTarget.FindLast(error => error.Kind >= NetworkErrorKind.IcmpNoRoute
+                && (error.Peer == target.Address || target.Target.Pod is null && !isNearEmptyService)) is { } icmp)
             return Icmp(finding, target, icmp);
         if (finding is not { Leg: { } leg } || !finding.IsUnexplained && finding.Cause is not (Cause.Reset or Cause.BrokenPath))
             return finding;
@@ -100,21 +105,52 @@ internal sealed class NetworkErrorFindings(EvidenceSource source, IReadOnlyDicti
     }
 
     /// <summary>Whether an error concerns the route's protocol and the target's port.</summary>
-    public static bool AppliesTo(NetworkError error, ClientRoute route, Leg leg) => error.Peer is null && (error.Port == 0 || error.Port == leg.Port)
-        && error.Kind switch
+    public static bool AppliesTo(NetworkError error, ClientRoute route, Leg leg) => error is { Peer: null, Kind: not NetworkErrorKind.Localhost }
+        && (error.Port == 0 || error.Port == leg.Port) && error.Kind switch
         {
             NetworkErrorKind.DatagramsDropped or NetworkErrorKind.Reassembly => route.Protocol != PacketProtocol.Tcp,
             NetworkErrorKind.AcceptQueueFull or NetworkErrorKind.NotReading or NetworkErrorKind.SocketMemory => route.Protocol == PacketProtocol.Tcp,
             _ => true,
         };
 
+    private static string FullBufferReason(Leg leg) => $"{Workloads.FromPodName($"{leg.Target}")} drops datagrams, because its receive buffer is full";
+
+    /// <summary>A sender that expects no answer sees no failure, so the receiver's counter is the only evidence.</summary>
+    private void AddDroppedDatagrams(ClientRoute route)
+    {
+        foreach (var leg in route.Legs.Where(leg => route.Protocol == PacketProtocol.Udp && leg.Target.Pod is not null))
+        {
+            var drops = ErrorsOf(leg.Target, leg.Period.Intersect(Period.Since(source.Range.Since)))
+                .Where(e => e.Kind == NetworkErrorKind.DatagramsDropped).ToList();
+            if (drops is not [var first, ..] || route.Attempts.Exists(p => p.Leg == leg))
+                continue;
+            var period = new Period(first.First, source.EndTime - drops[^1].Last < s_currentTime ? DateTimeOffset.MaxValue : drops[^1].Last);
+            route.Findings.Add(new Finding(Cause.NoAnswer, FullBufferReason(leg), period, leg)
+            {
+                IsIntermittent = true,
+                Evidence = [.. Describe(drops, $"{leg.Target}"), "The counter is the whole pod's, so it includes other senders and ports."],
+                LikelyCause = "The server reads more slowly than the datagrams come, at least in bursts.",
+                Remedy = new Remedy("Raise the server's receive buffer (SO_RCVBUF, net.core.rmem_max), or give it more CPU or replicas."),
+            });
+        }
+    }
+
     private static Finding WithServerError(Finding finding, Leg leg, List<NetworkError> ofServer)
     {
         var server = Workloads.FromPodName($"{leg.Target}");
         var reason = finding.Cause is not (Cause.NoAnswer or Cause.NoReply or Cause.Stalled) ? null
             : ofServer.Exists(error => error.Kind == NetworkErrorKind.NotReading) ? $"{server} does not read its requests"
-            : ofServer.Exists(error => error.Kind == NetworkErrorKind.DatagramsDropped) ? $"{server} drops datagrams, because its receive buffer is full"
+            : ofServer.Exists(error => error.Kind == NetworkErrorKind.DatagramsDropped) ? FullBufferReason(leg)
             : null;
+        if (reason is null && finding.Cause == Cause.NoAnswer && ofServer.Exists(error => error.Kind == NetworkErrorKind.ReversePath))
+        {
+            return finding with
+            {
+                LikelyCause = $"The packets reach {leg.Target.Pod ?? leg.Target.Node?.Value} on another interface than its route back uses, "
+                    + "and its strict reverse path filter (rp_filter=1) drops them.",
+                Remedy = new Remedy("Set rp_filter to 2 on that interface, or route the replies through it."),
+            };
+        }
         return reason is null ? finding : finding with
         {
             Reason = reason, IsUnexplained = false, LikelyCause = "The server hangs, is throttled by its CPU limit, or has no free worker.",
@@ -134,7 +170,7 @@ internal sealed class NetworkErrorFindings(EvidenceSource source, IReadOnlyDicti
         }
         var isWatched = leg.Target is { Pod: { } pod, Period.IsOpen: true, Node: { } node } && source.IsLive && source.Team?.Owns(pod) != false
             && evidence.GetValueOrDefault(node)?.PodStates.LastOrDefault(state => state.Key == pod) is { RuntimeClass: null }
-            && !ofServer.Exists(error => error.Kind == NetworkErrorKind.NoSockets);
+            && !ofServer.Concat(CurrentErrorsOf(leg.Target with { Pod = null })).Any(error => error.Kind == NetworkErrorKind.NoSockets);
         return !isWatched ? finding : finding with
         {
             Evidence = finding.Evidence.Add($"The kernel of {leg.Target} counted no reset of its own."),
@@ -146,6 +182,7 @@ internal sealed class NetworkErrorFindings(EvidenceSource source, IReadOnlyDicti
     {
         var sender = error.Sender!.Value;
         var node = source.OwnerOf(sender) is { } owner && owner.HasAddress(sender) ? owner.Name
+            : evidence.FirstOrDefault(other => other.Value.Routes.Any(scan => scan.Source == sender)) is { Value: not null } host ? host.Key
             : sender == leg.Address && leg.Target.Pod is null ? leg.Target.Node : null;
         var place = node is not null ? $"on {node}"
             : sender == leg.Address && leg.Target.Pod is { } pod ? $"inside {Workloads.FromPodName(pod)}" : $"at {sender}";

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using Fabric.History;
 using Fabric.Messages;
-using Fabric.Policy;
 
 namespace Fabric.Diagnosis;
 
@@ -127,12 +126,11 @@ internal sealed class RoutePlanner(EvidenceSource source, int maxLegs)
         foreach (var end in ends.Where(end => end.Period.Overlaps(client.Period)))
         {
             var dialled = used.Select(attempt => attempt.Flow.Target).Where(other => end.Addresses.Contains(other.Address)).DistinctBy(other => other.Address);
-            // A node has several addresses in a family, and only flow records know those outside the underlay.
-            var node = end.Node ?? dialled.FirstOrDefault(other => other.Kind == TrafficEndKind.Node)?.Node;
+            // A node has several addresses in a family.
             foreach (var to in dialled.Select(other => other.Address).Concat(end.Addresses).Where(address => address.IsV6 == from.IsV6).Take(1))
             {
                 var packet = new PacketQuery(EndOf(client, from), EndOf(end, to), protocol, port == 0 ? null : port, connection.IsEstablished);
-                route.Legs.Add(new Leg(end with { Node = node }, end.Period.Intersect(client.Period), packet));
+                route.Legs.Add(new Leg(end, end.Period.Intersect(client.Period), packet));
             }
         }
         if (ends.Any(end => end.Pod is not null || !end.Period.IsOpen && target.Domain is null))

@@ -38,7 +38,7 @@ internal sealed class RuledOut(IReadOnlyDictionary<NodeName, NodeEvidence> evide
             string?[] sentences =
             [
                 DescribeAddresses(finding.Failures[^1].Flow), finding.IsIntermittent ? DescribePath(traffic.Select(p => p.Sample)) : null,
-                finding.IsUnexplained && Excluded(route, finding, leg).ToList() is [_, ..] causes ? $"Ruled out: {DiagnosisText.List(causes)}." : null,
+                finding.IsUnexplained && Excluded(route, finding, leg).ToList() is [_, ..] causes ? $"Ruled out: {string.Join("; ", causes)}." : null,
             ];
             route.Findings[i] = finding with { Evidence = finding.Evidence.AddRange(sentences.OfType<string>()) };
         }
@@ -56,7 +56,7 @@ internal sealed class RuledOut(IReadOnlyDictionary<NodeName, NodeEvidence> evide
         var nodes = leg.Nodes.Distinct().ToList();
         var hasFaults = nodes.Exists(node => evidence.GetValueOrDefault(node)?.Faults.Any(fault => fault.Period.Overlaps(finding.Period)) != false);
         if (!hasFaults && nodes.Count > 0)
-            yield return nodes.Count == 1 ? $"Open vSwitch and a full conntrack table on {nodes[0]}" : $"a broken path between {string.Join(" and ", nodes)}";
+            yield return nodes.Count == 1 ? $"a fault of Open vSwitch or conntrack on {nodes[0]}" : $"a broken path between {string.Join(" and ", nodes)}";
         var states = pods.StatesOf(leg.Target, leg.Port);
         var during = states.Where(state => finding.Period.Contains(state.At, Attempt.Tolerance))
             .Append(states.FindLast(state => state.At < finding.Period.From));

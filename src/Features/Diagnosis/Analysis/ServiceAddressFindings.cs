@@ -1,3 +1,5 @@
+using Fabric.Policy;
+
 namespace Fabric.Diagnosis;
 
 /// <summary>Finds clients that dial an address or a port which a Service does not translate.</summary>
@@ -22,6 +24,22 @@ internal static class ServiceAddressFindings
         };
 
         bool Has(ServiceVersion version) => version.Service.Addresses.Any(frontend => frontend.Address == dialled);
+    }
+
+    /// <returns>Null unless the refusing endpoint has never worked, and belongs to another workload than those that do.</returns>
+    public static Finding? OtherWorkload(ClientRoute route, Leg leg, Finding refused)
+    {
+        var working = route.Attempts.Where(p => p.Attempt.IsSuccess).Select(p => p.Leg?.Target.Pod).OfType<string>().Select(Workloads.FromPodName).ToHashSet();
+        if (route.Service?.Versions[^1].Service is not { Selector: { } selector } service || leg.Target.Pod is not { } pod || working.Count == 0
+            || working.Contains(Workloads.FromPodName(pod)))
+            return null;
+        return refused with
+        {
+            IsUnexplained = false,
+            Evidence = refused.Evidence.Add($"The endpoints that work belong to another workload, {DiagnosisText.List(working)}."),
+            LikelyCause = $"The selector {selector} of Service {service.Key} also matches pods that don't serve it.",
+            Remedy = new Remedy("Add a label to the selector that only the servers have:", $"kubectl edit service {DiagnosisText.KubectlArgs(service.Key)}"),
+        };
     }
 
     /// <returns>Null unless the client dials a port that a headless Service would map to another one.</returns>

@@ -14,10 +14,12 @@ public sealed record EvidenceRecorded(
     ImmutableArray<SliceRecord> Slices, [property: Redact(Sensitive.Service)] ImmutableArray<string> RemovedSlices,
     ImmutableArray<ObjectChange> Changes, ImmutableArray<NodeFault> Faults, ImmutableArray<ListenerScan> Scans, bool? HasServices = null) : IEvent
 {
-    /// <summary>New, changed and deleted Pods. Earlier versions ignore this and <see cref="Errors"/>, so the event's version is the same.</summary>
+    /// <summary>New, changed and deleted Pods. Earlier versions ignore this and the following, so the event's version is the same.</summary>
     public ImmutableArray<PodRecord>? Pods { get; init; }
 
     public ImmutableArray<NetworkError>? Errors { get; init; }
+
+    public ImmutableArray<RouteScan>? Routes { get; init; }
 
     public static EvidenceRecorded Empty { get; } = new([], [], [], [], [], [], []);
 
@@ -26,6 +28,7 @@ public sealed record EvidenceRecorded(
         { Faults: [var fault, ..] } => $"{(fault.To is null ? "began" : "ended")}: {fault.Detail}",
         { Changes: [var change, ..] } => $"{change}",
         { Scans: [var scan, ..] } => $"the listening ports of {scan.Pod} were read",
+        { Routes: [var route, ..] } => $"the route to {route.Target} was read",
         { Pods: [var pod, ..] } => $"the status of pod {pod.Key} changed",
         { Errors: [var error, ..] } => $"the network stack of {error.Address?.ToString() ?? "the node"} reported errors",
         _ => $"{Services.Length + RemovedServices.Length} Services and {Slices.Length + RemovedSlices.Length} EndpointSlices changed",

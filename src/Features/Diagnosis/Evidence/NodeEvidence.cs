@@ -47,6 +47,8 @@ public sealed record NodeEvidence(ImmutableArray<ConnectionEnd> Pods, [property:
     /// <summary>The errors of the node's and its pods' network stacks.</summary>
     public ImmutableArray<NetworkError> Errors { get => field.IsDefault ? [] : field; init; }
 
+    public ImmutableArray<RouteScan> Routes { get => field.IsDefault ? [] : field; init; }
+
     /// <summary>The latest record of the pod NAMESPACE/NAME; null if there is none.</summary>
     public RecordedPod? FindPod(string? key) => LabeledPods.Where(pod => $"{pod.Namespace}/{pod.Name}" == key).MaxBy(pod => pod.Last);
 }

@@ -59,6 +59,7 @@ internal static class NodeEvidenceReader
             excerpt.DroppedUntil is { } first ? [$"its probes and changes before {Rfc3339TimeConverter.Text(first)} are no longer kept"] : [])
         {
             PodStates = [.. PodStateReader.Read(excerpt)], Errors = [.. events.SelectMany(e => e.Errors ?? [])],
+            Routes = [.. events.SelectMany(e => e.Routes ?? [])],
         };
     }
 

@@ -209,7 +209,7 @@ internal sealed class NameResolver(EvidenceSource source)
         return new ResolvedEndpoint(domain, [.. ends]) { Domain = domain, Note = note };
     }
 
-    private Task<ServiceTimeline?> TimelineAsync(EndpointName name) => TimelineAsync(source.Range with { Namespaces = [name.Namespace], Name = name.Name });
+    public Task<ServiceTimeline?> TimelineAsync(EndpointName name) => TimelineAsync(source.Range with { Namespaces = [name.Namespace], Name = name.Name });
 
     /// <summary>Reads a Service's history from the local node if that covers the whole range, and otherwise from the node with the longest history.</summary>
     private async Task<ServiceTimeline?> TimelineAsync(EvidenceQuery query)

@@ -1,5 +1,6 @@
 using Fabric.Entities;
 using Fabric.Messages;
+using Fabric.Policy;
 
 namespace Fabric.Diagnosis;
 
@@ -35,6 +36,20 @@ internal static class NodeEnds
         var towardsPods = source.Nodes.Where(node => node.Name == host.Node).SelectMany(node => node.PodCidrs).Where(cidr => cidr.Size > 2)
             .Select(cidr => cidr.At(2));
         return (isToPod ? possible.Intersect(towardsPods) : []).Concat(possible).Take(1);
+    }
+
+    /// <summary>Finds the failing targets that are nodes. The member list has only their underlay addresses.</summary>
+    public static async Task FindTargetNodesAsync(EvidenceSource source, List<ClientRoute> routes)
+    {
+        var failures = routes.SelectMany(route => route.Attempts).Where(p => p is { Attempt.IsSuccess: false, Leg.Target: { Node: null, Pod: null } }).ToList();
+        if (source is { IsLive: true, IsLargeCluster: false } && failures.Exists(p => p.Attempt.Flow.Target.Node is null))
+            await source.ReadAllAddressesAsync();
+        foreach (var (attempt, leg) in failures)
+        {
+            var node = attempt.Flow.Target is { Kind: TrafficEndKind.Node } end ? end.Node
+                : source.OwnerOf(leg!.Address) is { } owner && owner.HasAddress(leg.Address) ? owner.Name : null;
+            leg!.Target = leg.Target with { Node = leg.Target.Node ?? node };
+        }
     }
 
     public static UnknownNameException NotFound(EvidenceSource source, EndpointName name)

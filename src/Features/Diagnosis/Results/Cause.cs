@@ -95,4 +95,8 @@ public enum Cause
     /// <summary>The client's resolver does not know the cluster's names.</summary>
     [JsonStringEnumMemberName("dnsPolicy")]
     DnsPolicy,
+
+    /// <summary>The client dials another address than the destination's, and fails there.</summary>
+    [JsonStringEnumMemberName("otherAddress")]
+    OtherAddress,
 }

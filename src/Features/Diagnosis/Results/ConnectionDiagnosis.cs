@@ -11,7 +11,7 @@ namespace Fabric.Diagnosis;
 /// <param name="upstreams">The resolvers' own connections.</param>
 internal sealed class ConnectionDiagnosis(EvidenceSource source, RoutePlan plan, List<RoutePlan> lookups, List<RoutePlan> upstreams)
 {
-    private const int MaxLegs = 64;
+    private const int MaxLegs = 64, MaxHints = 3;
 
     private readonly List<ClientRoute> _activeRoutes = plan.Routes.FindAll(route => route.Client.Period.IsOpen);
     private readonly List<Attempt> _successes = [.. plan.Routes.SelectMany(route => route.Attempts, (_, p) => p.Attempt).Where(attempt => attempt.IsSuccess)];
@@ -57,7 +57,8 @@ internal sealed class ConnectionDiagnosis(EvidenceSource source, RoutePlan plan,
         var lookups = await DnsDiagnosis.PlanAsync(source, plan);
         var upstreams = await UpstreamDiagnosis.PlanAsync(source, plan, lookups);
         var gaps = await Investigation.RunAsync(source, [plan, .. lookups, .. upstreams]);
-        return new ConnectionDiagnosis(source, plan, lookups, upstreams).BuildResult(gaps);
+        await ClusterNames.ExplainResolversAsync(source, plan, lookups);
+        return await new ConnectionDiagnosis(source, plan, lookups, upstreams).BuildResultAsync(gaps);
     }
 
     private static bool FailsCompletely(ClientRoute route)
@@ -66,9 +67,10 @@ internal sealed class ConnectionDiagnosis(EvidenceSource source, RoutePlan plan,
         return ongoing.Count > 0 && route.Legs.TrueForAll(leg => !leg.Period.IsOpen || ongoing.Exists(finding => finding.AppliesTo(leg)));
     }
 
-    private DiagnosisResult BuildResult(List<EvidenceGap> gaps)
+    private async Task<DiagnosisResult> BuildResultAsync(List<EvidenceGap> gaps)
     {
-        var incidents = LookupIncidents().Concat(Incidents.Of([plan], source.Range.Since)).OrderByDescending(i => i.To ?? DateTimeOffset.MaxValue).ToList();
+        var ofLookups = await ClusterNames.ExplainAsync(source, LookupIncidents());
+        var incidents = ofLookups.Concat(Incidents.Of([plan], source.Range.Since)).OrderByDescending(i => i.To ?? DateTimeOffset.MaxValue).ToList();
         var nodes = plan.Routes.SelectMany(route => route.Nodes).Distinct().ToImmutableArray();
         var (missing, formerNodes) = MissingEvidence.Of(source, plan, lookups);
         var isGone = !plan.Connection.Source.Instances.Any(client => client.Period.IsOpen && !client.Addresses.IsEmpty);
@@ -92,14 +94,17 @@ internal sealed class ConnectionDiagnosis(EvidenceSource source, RoutePlan plan,
         var domain = plan.Connection.Target.Domain;
         var (errors, upstream) = (DnsDiagnosis.FailedLookups(plan), Incidents.Of(upstreams, source.Range.Since));
         return Incidents.Of(lookups, source.Range.Since).Where(incident => incident.Attempts > 0 || incident.Cause != Cause.Mtu && domain is not null)
-            // Without a domain name in the query, ignore a DNS failure during which the client connected: it did not need the lookup.
-            .Where(incident => domain is not null || !_successes.Exists(success => PeriodOf(incident).Contains(success.Time, -Attempt.Tolerance)))
+            .Where(IsNeeded)
             .Select(incident => incident with
             {
                 Reason = $"its DNS lookup fails: {incident.Reason}", IsDnsFailure = true,
                 Evidence = incident.Evidence.Insert(0, $"The DNS lookup uses {DiagnosisText.List(incident.Connections)}."),
             })
-            .Concat(DnsDiagnosis.ErrorIncidents(errors, _successes, source.EndTime)).Select(incident => UpstreamDiagnosis.Explain(incident, upstream));
+            .Concat(DnsDiagnosis.ErrorIncidents(errors, _successes, source.EndTime).Where(IsNeeded))
+            .Select(incident => UpstreamDiagnosis.Explain(incident, upstream));
+
+        // Without a domain name in the query, ignore a DNS failure during which the client connected: it did not need the lookup.
+        bool IsNeeded(Incident incident) => domain is not null || !_successes.Exists(success => PeriodOf(incident).Contains(success.Time, -Attempt.Tolerance));
     }
 
     private static Period PeriodOf(Incident incident) => new(incident.From ?? DateTimeOffset.MinValue, incident.To ?? DateTimeOffset.MaxValue);
@@ -187,8 +192,8 @@ internal sealed class ConnectionDiagnosis(EvidenceSource source, RoutePlan plan,
             yield return note;
         foreach (var note in status is DiagnosisStatus.Works or DiagnosisStatus.Allowed ? new SuccessProof(source, _activeRoutes).Notes() : [])
             yield return note;
-        if (status == DiagnosisStatus.Allowed && OtherFailures.Describe(plan, source.EndTime) is { } elsewhere)
-            yield return elsewhere;
+        foreach (var hint in status == DiagnosisStatus.Allowed ? _activeRoutes.SelectMany(route => route.Hints).Distinct().Take(MaxHints) : [])
+            yield return hint;
         // Behind another node's node port, only the endpoint's node knows which endpoint was chosen.
         var idle = _activeRoutes.SelectMany(route => route.Legs).Where(leg => leg.Period.IsOpen
             && !_successes.Exists(a => a.Flow.Target.Address == leg.Address) && !leg.TargetAttempts.Exists(arrival => arrival.IsSuccess));

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
+using Fabric.FlowRecords;
 using Fabric.History;
 using Fabric.Messages;
 
@@ -58,6 +59,10 @@ public sealed record Incident(Cause Cause, string Reason, DateTimeOffset? From, 
 
     /// <summary>An inference, as a sentence. <see cref="Reason"/> and <see cref="Evidence"/> have only what was observed.</summary>
     public string? LikelyCause { get; init; }
+
+    /// <summary>For a resolver's error, the record of its last occurrence.</summary>
+    [JsonIgnore]
+    public TrafficFlow? FailedLookup { get; init; }
 
     /// <summary>Whether it affected the DNS lookup rather than the connection itself.</summary>
     [JsonPropertyName("isOfLookup")]

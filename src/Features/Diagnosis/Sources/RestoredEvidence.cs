@@ -57,6 +57,7 @@ internal sealed class RestoredEvidence(RestoredNode node, DateTimeOffset? leftAt
             [.. first.Faults, .. second.Faults], [.. first.Changes, .. second.Changes], [.. first.Scans, .. second.Scans], first.Gaps)
         {
             PodStates = [.. first.PodStates, .. second.PodStates], Errors = [.. first.Errors, .. second.Errors],
+            Routes = [.. first.Routes, .. second.Routes],
         },
         _ => later,
     };

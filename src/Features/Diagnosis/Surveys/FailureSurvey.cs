@@ -23,6 +23,9 @@ internal sealed class FailureSurvey(EvidenceSource source, string scope, Func<At
 
     private readonly NameResolver _names = new(source);
 
+    /// <summary>The addresses whose network stacks' errors are shown too.</summary>
+    private HashSet<IpAddress> Subjects { get; init; } = [];
+
     /// <remarks>It omits the pods of <c>fabric check</c>, which provokes denials and reports its own failures.</remarks>
     public static Task<DiagnosisResult> RunForClusterAsync(EvidenceSource source) =>
         new FailureSurvey(source, "in the cluster", a => !CheckObjects.IsTestPod($"{a.Flow.Source}") && !CheckObjects.IsTestPod($"{a.Flow.Target}"))
@@ -46,7 +49,9 @@ internal sealed class FailureSurvey(EvidenceSource source, string scope, Func<At
         }
         var matchesPods = AddressFilter(pods);
         return await new FailureSurvey(source, $"in namespace {ns}", a => matchesPods(a) || a.Flow.Service?.Name?.Split('/')[0] == ns)
-            .RunAsync(pods.Select(pod => pod.Node).OfType<NodeName>());
+        {
+            Subjects = [.. pods.SelectMany(pod => pod.Addresses)],
+        }.RunAsync(pods.Select(pod => pod.Node).OfType<NodeName>());
     }
 
     /// <exception cref="UnknownNameException">A name matched nothing in the time range.</exception>
@@ -58,7 +63,9 @@ internal sealed class FailureSurvey(EvidenceSource source, string scope, Func<At
             .Select(p => (p.Protocol, p.NodePort)).ToHashSet() ?? [];
         var matchesPods = AddressFilter(target.Instances);
         return await new FailureSurvey(source, $"of {target.Name}", a => MatchesPort(a) && (matchesPods(a) || MatchesService(a.Flow) || MatchesDomain(a.Flow)))
-            .RunAsync(target.Instances.Select(end => end.Node).Concat(endpoints.Select(endpoint => source.OwnerOf(endpoint.Address)?.Name)).OfType<NodeName>());
+        {
+            Subjects = [.. target.Instances.SelectMany(end => end.Addresses), .. endpoints.Select(endpoint => endpoint.Address)],
+        }.RunAsync(target.Instances.Select(end => end.Node).Concat(endpoints.Select(endpoint => source.OwnerOf(endpoint.Address)?.Name)).OfType<NodeName>());
 
         bool MatchesPort(Attempt a) => a.Protocol == (protocol ?? a.Protocol) && (port is null || a.Flow.Port == port || a.RequestedPort == port);
 
@@ -71,7 +78,9 @@ internal sealed class FailureSurvey(EvidenceSource source, string scope, Func<At
         bool IsToEndpoint(TrafficFlow flow) =>
             flow.Service is null && (endpoints.Contains((flow.Target.Address, flow.Port)) || endpoints.Contains((flow.Target.Address, null)));
 
-        bool MatchesDomain(TrafficFlow flow) => target.Domain is { } domain && (flow.Lookup?.Name == domain || flow.Target.Domains.Contains(domain));
+        bool MatchesDomain(TrafficFlow flow) => target.Domain is { } domain && (flow.Lookup?.Name == domain || flow.Target.Domains.Contains(domain))
+            || flow.Lookup is { } lookup && target.Service is { Versions: [.., var last] }
+                && ClusterNames.Means(lookup.Name, flow.Source.Namespace, last.Service);
     }
 
     private static Func<Attempt, bool> AddressFilter(IEnumerable<ConnectionEnd> ends)
@@ -100,6 +109,7 @@ internal sealed class FailureSurvey(EvidenceSource source, string scope, Func<At
         var failed = Deduplicate([.. Attempt.Extract(records, source.Range)]).Where(filter).ToList();
         var notes = records.SelectMany(node => node.Value.Gaps, (node, gap) => (node.Key.Value, gap)).GroupBy(p => p.gap, p => p.Value)
             .Select(group => $"{(group.Count() == 1 ? "Node" : "Each of the nodes")} {DiagnosisText.List(group)}: {group.Key}.").ToList();
+        notes.AddRange(await StackErrorNotes.ReadAsync(source, nodes, Subjects));
         var history = await ClientHistory.ReadAsync(source, failed);
         var connections = SurveyedConnection.Group(
             Deduplicate([.. failed.Where(attempt => attempt.Flow.Lookup is null), .. await FindAtRiskAsync(nodes, records, notes)]), history);
@@ -113,7 +123,8 @@ internal sealed class FailureSurvey(EvidenceSource source, string scope, Func<At
         foreach (var route in diagnosed.Keys.SelectMany(plan => plan.Routes))
             EndAbandonedAddresses(route);
 
-        var (incidents, folded) = ranking.Rank(diagnosed, connections, failed);
+        var (ranked, folded) = ranking.Rank(diagnosed, connections, failed);
+        ImmutableArray<Incident> incidents = [.. await ClusterNames.ExplainAsync(source, ranked)];
         var unfolded = candidates.FindAll(connection => !folded.Any(line => line.Kind == connection.Noise));
         var prominent = incidents.RemoveAll(incident => incident.FoldedAs is not null);
         var (status, summary) = Summarize(prominent, isComplete: source.MissingNodes.Count == 0 && records.Values.All(node => node.HasRecords),

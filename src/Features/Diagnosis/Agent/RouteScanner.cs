@@ -1,0 +1,85 @@
+using Fabric.Actors;
+using Fabric.Agent.Base;
+using Fabric.FlowRecords;
+using Fabric.FlowRecords.Agent;
+using Fabric.Linux;
+using Fabric.Linux.Netlink;
+using Fabric.Linux.Route;
+using Fabric.Messages;
+using Fabric.Policy;
+
+namespace Fabric.Diagnosis.Agent;
+
+/// <summary>Reads the host's routes to the addresses outside the pod network that don't answer. Lives on the event loop.</summary>
+internal sealed class RouteScanner(EvidenceRecorder recorder, TimeProvider time) : IAgentPart, ITrafficListener
+{
+    private const int MaxTargets = 8, MaxRecent = 256;
+
+    /// <summary>An unchanged route is recorded again after this time.</summary>
+    private static readonly TimeSpan s_refreshInterval = TimeSpan.FromMinutes(4);
+
+    private readonly AsyncSignal _wake = new();
+    private readonly SemaphoreSlim _lock = new(1);
+    private readonly HashSet<IpAddress> _pending = [];
+    private readonly List<RouteScan> _recent = [];
+
+    public void Add(IReadOnlyCollection<TrafficRecord> records, IReadOnlyCollection<TrafficLoss> losses)
+    {
+        _pending.UnionWith(from record in records
+                           where record.Outcomes is { Unanswered: not null } or { Unreachable: not null }
+                           where record.Flow is { Network: null, HasEndpoint: true, Target.Kind: not TrafficEndKind.Pod }
+                               && record.Flow.Source.Node == record.Node
+                           select record.Flow.Target.Address);
+        if (_pending.Count > 0)
+            _wake.Set();
+    }
+
+    public async Task RunAsync(CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            await _wake.WaitAsync(cancellationToken);
+            await FlushAsync();
+        }
+    }
+
+    public async Task FlushAsync()
+    {
+        await _lock.WaitAsync();
+        try
+        {
+            var now = time.GetUtcNow();
+            _recent.RemoveAll(scan => (now - scan.At).Duration() > s_refreshInterval);
+            var targets = _pending.OrderBy(target => _recent.Exists(scan => scan.Target == target)).Take(MaxTargets).ToArray();
+            _pending.Clear();
+            foreach (var scan in targets.Length == 0 ? [] : await Task.Run(() => Read(targets, now)))
+            {
+                if (_recent.Count >= MaxRecent || _recent.FindLast(old => old.Target == scan.Target) is { } before && before with { At = now } == scan)
+                    continue;
+                _recent.Add(scan);
+                recorder.Add(scan);
+            }
+        }
+        finally
+        {
+            _lock.Release();
+        }
+    }
+
+    private static List<RouteScan> Read(IpAddress[] targets, DateTimeOffset now)
+    {
+        try
+        {
+            using var host = RouteNetlink.Open();
+            return [.. targets.Select(target => host.FindRoute(target.ToIPAddress()) is { } route && host.FindLink(route.LinkIndex) is { } link
+                ? new RouteScan(now, target, link.Name, route.Gateway is { } gateway ? IpAddress.From(gateway) : null,
+                    route.Source is { } source ? IpAddress.From(source) : null, IsLinkDown: !link.IsLowerUp, IsBridge: link.Kind == "bridge")
+                : new RouteScan(now, target))];
+        }
+        catch (Exception e) when (e is NetlinkException or SystemCallException)
+        {
+            // The diagnosis then says nothing about the route.
+            return [];
+        }
+    }
+}
