@@ -18,6 +18,7 @@ internal sealed class Scene(IncidentLab lab, int near, bool isV6) : IAsyncDispos
     private readonly int _number = Interlocked.Increment(ref s_count);
     private readonly Dictionary<string, Pod> _pods = [];
     private readonly Dictionary<string, EchoServer> _servers = [];
+    private bool _hasService;
 
     public IncidentLab Lab => lab;
 
@@ -33,7 +34,10 @@ internal sealed class Scene(IncidentLab lab, int near, bool isV6) : IAsyncDispos
 
     public int HostPort => 7000 + _number;
 
-    public IPAddress ClusterIp => IPAddress.Parse(isV6 ? $"fd00:10:96::{0x100 + _number:x}" : $"10.96.1.{_number}");
+    public IPAddress ClusterIp => IPAddress.Parse(isV6 ? $"fd00:10:96::{0x100 + _number:x}" : $"10.96.{1 + (_number >> 8)}.{_number & 0xff}");
+
+    /// <summary>The protocol of the Service's port.</summary>
+    public string Protocol { get; init; } = "TCP";
 
     /// <summary>The arguments of <c>fabric why</c>.</summary>
     public string[] Question { get; set; } = ["deploy/web", "svc/db"];
@@ -79,11 +83,14 @@ internal sealed class Scene(IncidentLab lab, int near, bool isV6) : IAsyncDispos
     public void PutNamespace(string team) => lab.Server.Apply($$"""{apiVersion: v1, kind: Namespace, metadata: {name: {{Ns}}, labels: {team: {{team}} } } }""");
 
     /// <param name="spec">Further fields, each followed by a comma.</param>
-    public void PutService(int port = Port, string targetPort = "8080", string app = "db", string type = "NodePort", string spec = "") =>
+    public void PutService(int port = Port, string targetPort = "8080", string app = "db", string type = "NodePort", string spec = "")
+    {
+        _hasService = true;
         Put("v1", "Service", "db", $$"""
             spec: { {{spec}} type: {{type}}, selector: {app: {{app}} }, clusterIP: '{{ClusterIp}}', clusterIPs: ['{{ClusterIp}}'], ipFamilies: [{{Family}}],
-              ports: [{name: main, protocol: TCP, port: {{port}}, targetPort: {{targetPort}}, nodePort: {{NodePort}} }] }
+              ports: [{name: main, protocol: {{Protocol}}, port: {{port}}, targetPort: {{targetPort}}, nodePort: {{NodePort}} }] }
             """);
+    }
 
     /// <returns>The Service's LoadBalancer IP.</returns>
     public async Task<IPAddress> PutLoadBalancerAsync()
@@ -104,14 +111,14 @@ internal sealed class Scene(IncidentLab lab, int near, bool isV6) : IAsyncDispos
         Put("discovery.k8s.io/v1", "EndpointSlice", "db, labels: {kubernetes.io/service-name: db}", $$"""
             addressType: {{Family}}
             endpoints: [{{string.Join(", ", endpoints)}}]
-            ports: [{{(port is null ? "" : $"{{name: main, protocol: TCP, port: {port}}}")}}]
+            ports: [{{(port is null ? "" : $"{{name: main, protocol: {Protocol}, port: {port}}}")}}]
             """);
     }
 
     public void PutPolicy(string name, string app, string rules = "policyTypes: [Ingress]") =>
         Put("networking.k8s.io/v1", "NetworkPolicy", name, $$"""spec: {podSelector: {matchLabels: {app: {{app}} } }, {{rules}} }""");
 
-    public async Task AddPodAsync(string name, string app, EndToEndNode node, bool hasHostPort = false)
+    public async Task AddPodAsync(string name, string app, EndToEndNode node, bool hasHostPort = false, bool isServer = true)
     {
         Put("v1", "Pod", $"{name}, labels: {{app: {app}}}",
             $$"""spec: {nodeName: {{node.Lab.Name}}, terminationGracePeriodSeconds: 0, containers: [{name: main, image: none}]}""");
@@ -121,7 +128,8 @@ internal sealed class Scene(IncidentLab lab, int near, bool isV6) : IAsyncDispos
         await pod.AddAsync();
         await PatchPodAsync(name, "status",
             $$"""{"status": {"phase": "Running", "podIP": "{{pod.Address}}", "podIPs": [{"ip": "{{pod.Address}}"}, {"ip": "{{pod.AddressV6}}"}]} }""");
-        Listen(name, AddressOf(name));
+        if (isServer)
+            Listen(name, AddressOf(name));
     }
 
     public Task RelabelAsync(string pod, string app) => PatchPodAsync(pod, null, $$"""{"metadata": {"labels": {"app": "{{app}}"} } }""");
@@ -145,7 +153,8 @@ internal sealed class Scene(IncidentLab lab, int near, bool isV6) : IAsyncDispos
 
     public async ValueTask DisposeAsync()
     {
-        await lab.Api.DeleteAsync(ServiceObject.Resource, Ns, "db", null, default);
+        if (_hasService)
+            await lab.Api.DeleteAsync(ServiceObject.Resource, Ns, "db", null, default);
         foreach (var name in _pods.Keys.ToArray())
             await DeletePodAsync(name);
     }
