@@ -24,7 +24,9 @@ internal sealed class FailurePeriods(ClientRoute route, DateTimeOffset endTime)
     public static bool IsInterleaved(IReadOnlyList<Attempt> failures, IEnumerable<DateTimeOffset> successes) =>
         successes.Any(time => new Period(failures[0].Time, failures[^1].Time).Contains(time, TimeSpan.FromSeconds(-2)));
 
-    public bool IsIntermittent(Leg? leg, List<Attempt> failures) => IsInterleaved(failures, SuccessesOf(leg, failures[0]));
+    /// <summary>Whether connections also succeed within a failure's period.</summary>
+    public bool IsPartial(Leg? leg, List<Attempt> failures) =>
+        IsIntermittent(leg, failures) || PeriodOf(leg, failures).IsOpen && !IsSuperseded(leg, failures[^1]);
 
     /// <summary>Separates a continuous outage from the sporadic losses before it.</summary>
     public List<Attempt>[] SplitAtLastSuccess(Leg? leg, List<Attempt> failures)
@@ -57,6 +59,8 @@ internal sealed class FailurePeriods(ClientRoute route, DateTimeOffset endTime)
             && (last.Time - other.Period.From).Duration() < Attempt.Tolerance);
         return new Period(start, isOver || isProxyDelay && next is null ? last.Time : end);
     }
+
+    private bool IsIntermittent(Leg? leg, List<Attempt> failures) => IsInterleaved(failures, SuccessesOf(leg, failures[0]));
 
     /// <summary>A handshake proves nothing against a failure that comes after it. Only a reply does.</summary>
     private IEnumerable<DateTimeOffset> SuccessesOf(Leg? leg, Attempt failure) => failure.IsAfterHandshake && route.Client.Node is not null

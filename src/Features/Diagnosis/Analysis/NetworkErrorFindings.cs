@@ -101,11 +101,20 @@ internal sealed class NetworkErrorFindings(EvidenceSource source, IReadOnlyDicti
             .. leg.Target.Pod is null && leg.Target.Node is not null ? [] : nodeErrors,
         ];
         finding = finding with { Evidence = finding.Evidence.AddRange(isLost ? facts : []) };
+        if (finding.Cause == Cause.NoAnswer && route.Protocol == PacketProtocol.Tcp && facts.Length == 0 && IsWatched(leg.Target, ofServer))
+        {
+            return finding with
+            {
+                Evidence = finding.Evidence.Add("Its accept queue did not overflow."),
+                LikelyCause = "A firewall inside the pod, such as a VPN sidecar's or a mesh's, drops the packets, or its routes send the replies elsewhere.",
+                Remedy = new Remedy($"In {leg.Target}, look at the rules and routes:", "iptables-save; nft list ruleset; ip route"),
+            };
+        }
         return finding.Cause == Cause.Reset ? WithSender(finding, leg, ofServer) : WithServerError(finding, leg, ofServer);
     }
 
     /// <summary>Whether an error concerns the route's protocol and the target's port.</summary>
-    public static bool AppliesTo(NetworkError error, ClientRoute route, Leg leg) => error is { Peer: null, Kind: not NetworkErrorKind.Localhost }
+    public static bool AppliesTo(NetworkError error, ClientRoute route, Leg leg) => error.Peer is null
         && (error.Port == 0 || error.Port == leg.Port) && error.Kind switch
         {
             NetworkErrorKind.DatagramsDropped or NetworkErrorKind.Reassembly => route.Protocol != PacketProtocol.Tcp,
@@ -168,19 +177,24 @@ internal sealed class NetworkErrorFindings(EvidenceSource source, IReadOnlyDicti
                 LikelyCause = finding.LikelyCause ?? "The server closes them with the request unread: it is at a limit, rejects the client, or crashes.",
             };
         }
-        var isWatched = leg.Target is { Pod: { } pod, Period.IsOpen: true, Node: { } node } && source.IsLive && source.Team?.Owns(pod) != false
-            && evidence.GetValueOrDefault(node)?.PodStates.LastOrDefault(state => state.Key == pod) is { RuntimeClass: null }
-            && !ofServer.Concat(CurrentErrorsOf(leg.Target with { Pod = null })).Any(error => error.Kind == NetworkErrorKind.NoSockets);
-        return !isWatched ? finding : finding with
+        return !IsWatched(leg.Target, ofServer) ? finding : finding with
         {
             Evidence = finding.Evidence.Add($"The kernel of {leg.Target} counted no reset of its own."),
             LikelyCause = "Something on the way sends the resets: a firewall, or a node whose conntrack has dropped the connection.",
         };
     }
 
+    /// <summary>Whether a pod's counters have just been read, so that the absence of an error is evidence too.</summary>
+    private bool IsWatched(ConnectionEnd end, List<NetworkError> errors) =>
+        end is { Pod: { } pod, Period.IsOpen: true, Node: { } node } && source.IsLive && source.Team?.Owns(pod) != false
+        && !source.MissingNodes.ContainsKey(node)
+        && evidence.GetValueOrDefault(node)?.PodStates.LastOrDefault(state => state.Key == pod) is { RuntimeClass: null }
+        && !errors.Concat(CurrentErrorsOf(end with { Pod = null })).Any(error => error.Kind == NetworkErrorKind.NoSockets);
+
     private Finding Icmp(Finding finding, Leg leg, NetworkError error)
     {
-        var sender = error.Sender!.Value;
+        // NAT gives an endpoint's errors the address that the client dialled.
+        var sender = error.Sender == finding.Failures[^1].Flow.RequestedAddress ? leg.Address : error.Sender!.Value;
         var node = source.OwnerOf(sender) is { } owner && owner.HasAddress(sender) ? owner.Name
             : evidence.FirstOrDefault(other => other.Value.Routes.Any(scan => scan.Source == sender)) is { Value: not null } host ? host.Key
             : sender == leg.Address && leg.Target.Pod is null ? leg.Target.Node : null;
@@ -226,8 +240,7 @@ internal sealed class NetworkErrorFindings(EvidenceSource source, IReadOnlyDicti
         {
             Evidence = [$"Its kernel found no route {DiagnosisText.Count(errors.Sum(error => error.Count), "time")}. Such attempts send no packet."],
             LikelyCause = "A VPN client, an init container or another CNI plugin has removed the pod's default route.",
-            Remedy = new Remedy("Look at its routes:",
-                $"kubectl exec {DiagnosisText.KubectlArgs(route.Client.Pod)} -- ip {(route.Source.IsV6 ? "-6 " : "")}route"),
+            Remedy = new Remedy($"In {route.Client.Pod}, look at the routes:", route.Source.IsV6 ? "ip -6 route" : "ip route"),
         });
     }
 }

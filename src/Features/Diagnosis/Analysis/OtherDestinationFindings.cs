@@ -65,6 +65,9 @@ internal static class OtherDestinationFindings
         var failures = recent.Where(a => !a.IsSuccess).GroupBy(Describe).OrderByDescending(Attempt.CountDistinct).Select(group => group.Key).ToList();
         if (failures.Count > 0)
             yield return $"Other attempts of this client fail: {DiagnosisText.List(failures)}. To see why, ask without the destination.";
+        var lookups = recent.Where(a => a is { IsSuccess: true, RequestedPort: 53 }).Sum(a => a.Count);
+        if (lookups > 0 && route.Service?.Versions[^1].Service is { Addresses: [{ Address.IsV6: true }] } onlyV6)
+            yield return $"The client keeps asking DNS, and Service {onlyV6.Key} has only an IPv6 address. A client that asks only for A records finds none.";
         var proxy = recent.Find(a => a.Flow.Lookup is null && s_proxyPorts.Contains(a.RequestedPort) && a.RequestedPort != route.Port
             && (a.RequestedPort != 8080 || a.Flow.Target.Kind == TrafficEndKind.External));
         if (proxy is not null)

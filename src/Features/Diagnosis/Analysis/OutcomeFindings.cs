@@ -40,7 +40,7 @@ internal sealed class OutcomeFindings(EvidenceSource source, IReadOnlyDictionary
             group => SplitAtGaps(group).SelectMany(burst => periods.SplitAtLastSuccess(group.Key.Leg, burst)), (group, failures) => (group.Key.Leg, failures));
         route.Findings.AddRange(bursts.Select(e => Describe(route, e.Leg, e.failures, periods.PeriodOf(e.Leg, e.failures)) with
         {
-            Failures = [.. e.failures], IsIntermittent = periods.IsIntermittent(e.Leg, e.failures),
+            Failures = [.. e.failures], IsIntermittent = periods.IsPartial(e.Leg, e.failures),
         }).ToList());
     }
 
@@ -206,6 +206,8 @@ internal sealed class OutcomeFindings(EvidenceSource source, IReadOnlyDictionary
         // A policy at the target denied it. Tracing misses that if the target's journal does not cover the time, but its flow records show it.
         if (arrivals.Find(arrival => arrival.Outcome is null) is { } denial)
             return DescribeOutcome(route, leg, [denial], period);
+        if ((leg.Target.Period.To - failures[0].Time).Duration() < Attempt.Tolerance || (leg.Period.To - failures[0].Time).Duration() < Attempt.Tolerance)
+            return new Finding(Cause.NoPod, $"it is sent to {leg.Target} while that is being removed", period, leg);
         var isAnswered = arrivals.Exists(a => !route.Attempts.Exists(p => p.Attempt.IsSuccess && (p.Attempt.Time - a.Time).Duration() < Attempt.Tolerance));
         return new Finding(Cause.BrokenPath, isAnswered
             ? $"the replies are lost on the way from {node} to {sender}"

@@ -87,23 +87,23 @@ internal sealed class OutsideFindings(EvidenceSource source, IReadOnlyDictionary
             };
         }
         // Other clients' traffic is hidden from a team (a namespace-scoped user).
-        return source.Team is null && finding.Period.IsOpen ? Compare(finding, route, node, await ReadOthersAsync(route, node, period)) : finding;
+        return source.Team is null && finding.Period.IsOpen ? Compare(finding, route, node, await ReadOthersAsync(route, node)) : finding;
     }
 
-    private async Task<List<Attempt>> ReadOthersAsync(ClientRoute route, NodeName node, Period period)
+    private async Task<List<Attempt>> ReadOthersAsync(ClientRoute route, NodeName node)
     {
         var nodes = source.Nodes.Where(other => other.LeftAt is null && source.IsLive).Select(other => other.Name).Take(MaxOtherNodes).Append(node);
         var recent = source.Range with { Since = source.EndTime - OutcomeFindings.MaxGap };
         return [.. Attempt.Extract(await source.QueryAsync(nodes, EvidenceRoutes.Attempts, _ => recent), recent).Where(a =>
-            a.Flow is { Lookup: null, Target.Kind: not TrafficEndKind.Pod } && a.Node == a.Flow.Source.Node && a.Protocol == route.Protocol
-            && a.Time - period.From > -Attempt.Tolerance)];
+            a.Flow is { Lookup: null, Target.Kind: not TrafficEndKind.Pod } && a.Node == a.Flow.Source.Node && a.Protocol == route.Protocol)];
     }
 
     /// <summary>What works beside the failure says which part it depends on.</summary>
     private static Finding Compare(Finding finding, ClientRoute route, NodeName node, List<Attempt> attempts)
     {
         var leg = finding.Leg!;
-        var toTarget = attempts.FindAll(a => a.Flow.Target.Address == leg.Address && a.Flow.Source.Address != route.Source && a.Flow.Port == leg.Port);
+        var all = attempts.FindAll(a => a.Flow.Target.Address == leg.Address && a.Flow.Source.Address != route.Source && a.Flow.Port == leg.Port);
+        var toTarget = all.FindAll(a => a.Time - finding.Failures[0].Time > -Attempt.Tolerance);
         var reached = toTarget.FindAll(a => a.IsSuccess && a.Time - finding.Failures[0].Time > Attempt.Tolerance);
         var hasWorked = route.Attempts.Exists(p => p.Leg == leg && p.Attempt.IsSuccess);
         var busiest = toTarget.GroupBy(a => a.Flow.Source.WorkloadName).Where(client => client.Key != finding.Failures[0].Flow.Source.WorkloadName)
@@ -117,6 +117,11 @@ internal sealed class OutsideFindings(EvidenceSource source, IReadOnlyDictionary
         {
             return Infer($"Clients on {DiagnosisText.List(reached.Select(a => a.Node.Value))} reach the same address.",
                 $"Only the address of {node} is not admitted, or only its path is broken.");
+        }
+        if (!hasWorked && all.FindLast(a => a.IsSuccess) is { } before && before.Node != node && toTarget.TrueForAll(a => a.IsSuccess))
+        {
+            return Infer($"{before.Flow.Source} reached the same address from {before.Node}, last at {DiagnosisText.Time(before.Time)}.",
+                $"The address of {before.Node} is admitted, and that of {node} is not.");
         }
         if (leg.Target.Node is null && FamilyFact(attempts, route, node, hasWorked) is { } family)
             return Infer(family, $"The network beyond {node} lacks IPv6 connectivity, or its firewall allows only IPv4.");

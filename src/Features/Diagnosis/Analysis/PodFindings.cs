@@ -40,7 +40,7 @@ internal sealed class PodFindings(IReadOnlyDictionary<NodeName, NodeEvidence> ev
     private static bool IsAboutServer(Finding finding) => finding.IsUnexplained && finding.Cause != Cause.InsidePod || finding.Cause == Cause.Reset;
 
     private static IEnumerable<EndpointPeriod> UnreadyDuring(ClientRoute route, Finding finding) =>
-        (route.Service?.Endpoints ?? []).Where(endpoint => endpoint.State == EndpointState.Unready
+        (route.Service?.Endpoints ?? []).Where(endpoint => endpoint.Address.IsV6 == route.Source.IsV6).Where(endpoint => endpoint.State == EndpointState.Unready
             ? endpoint.Period.Overlaps(finding.Period) : endpoint.Period.To == finding.Period.From)
         .Reverse().DistinctBy(endpoint => endpoint.Address).Take(MaxEndpoints);
 
@@ -87,9 +87,8 @@ internal sealed class PodFindings(IReadOnlyDictionary<NodeName, NodeEvidence> ev
                 + (isOutOfMemory ? "was killed for lack of memory (OOMKilled)" : $"exited with code {end.Code}")
                 + $", and connections {(finding.Failures[0].IsAfterHandshake ? "broke" : "fail until it listens again")}",
             IsUnexplained = false,
-            LikelyCause = !isOutOfMemory && end.Code is 137 or 143 ? "The kubelet stopped it, as it does after a failed liveness probe." : null,
-            Remedy = new Remedy(isOutOfMemory ? "Raise its memory limit, or find what uses the memory:" : "See why it ended:",
-                $"kubectl logs --previous {DiagnosisText.KubectlArgs(ended.Key)} -c {DiagnosisText.ShellQuote(end.Container)}"),
+            LikelyCause = CauseOf(end),
+            Remedy = PreviousLog(ended),
         };
     }
 
@@ -128,11 +127,25 @@ internal sealed class PodFindings(IReadOnlyDictionary<NodeName, NodeEvidence> ev
 
     private Finding WithEndpoints(ClientRoute route, Finding finding)
     {
-        var pods = from endpoint in UnreadyDuring(route, finding)
-                   from pod in evidence.Values.SelectMany(node => node.Pods)
-                       .Where(pod => pod.Addresses.Contains(endpoint.Address) && pod.Period.Overlaps(endpoint.Period)).TakeLast(1)
-                   let state = StatesOf(pod, 0).FindLast(state => state.At < finding.Period.To && Describe(state).Length > 0)
-                   select state is null ? $"{endpoint.Address} belongs to {pod}." : $"{endpoint.Address} belongs to {pod}: {Describe(state)}.";
-        return finding with { Evidence = finding.Evidence.AddRange(pods) };
+        var owners = (from endpoint in UnreadyDuring(route, finding)
+                      from pod in evidence.Values.SelectMany(node => node.Pods)
+                          .Where(pod => pod.Addresses.Contains(endpoint.Address) && pod.Period.Overlaps(endpoint.Period)).TakeLast(1)
+                      let state = StatesOf(pod, 0).FindLast(state => state.At < finding.Period.To && Describe(state).Length > 0)
+                      select (endpoint.Address, Pod: pod, State: state)).DistinctBy(owner => owner.Pod.Pod).ToList();
+        var ended = owners.Select(owner => owner.State).FirstOrDefault(state => state is { IsTerminating: false, LastExit: { } exit }
+            && (state.Problem is not null || finding.Period.Contains(exit.At, s_noticeTime)));
+        return finding with
+        {
+            Evidence = finding.Evidence.AddRange(owners.Select(o => $"{o.Address} belongs to {o.Pod}{(o.State is { } state ? $": {Describe(state)}" : "")}.")),
+            LikelyCause = ended?.LastExit is { } end ? CauseOf(end) : null,
+            Remedy = ended is null ? finding.Remedy : PreviousLog(ended),
+        };
     }
+
+    private static string? CauseOf(ContainerExit exit) => exit.Reason == ContainerExit.OutOfMemory ? "The container needs more memory than its limit."
+        : exit.Code is 137 or 143 ? "The kubelet stopped the container, as it does when a liveness probe fails."
+        : null;
+
+    private static Remedy PreviousLog(PodRecord pod) => new("See why it ended:",
+        $"kubectl logs --previous {DiagnosisText.KubectlArgs(pod.Key)} -c {DiagnosisText.ShellQuote(pod.LastExit!.Container)}");
 }

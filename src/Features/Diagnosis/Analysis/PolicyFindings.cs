@@ -45,6 +45,9 @@ internal sealed class PolicyFindings(EvidenceSource source, IReadOnlyDictionary<
             leg is not null && leg.Port != route.Port && PolicyRemedies.RuleWithServicePort(route, verdict) is not null
                 ? $"Policies see the endpoint's port {leg.Port}, and not the Service's port {route.Port}."
                 : null,
+            !isIngress && leg is { Target: { Pod: null, Node: { } host } } && verdict.NearMisses.Any(rule => !rule.IsPortMismatch)
+                ? $"{leg.Address} is an address of {host}. Pod selectors don't match hostNetwork pods."
+                : null,
             leg is { Target.Pod: null } && !route.Frontends.IsEmpty ? $"Policies see the endpoint's address {leg.Address}, and not the Service's." : null,
             isMasqueraded ? $"Policies see the client as {verdict.Connection.Source}, because a node masquerades it." : null,
             targetDenial is null ? null : $"At the destination it would be dropped too: {targetDenial.Reason}.",

@@ -55,6 +55,11 @@ internal sealed class ServiceFindings(ServiceTimeline timeline)
                 "Run one of its pods on that node, or allow endpoints on all nodes:",
                 PatchCommand(Key, $$"""[{"op": "add", "path": "/spec/{{field}}", "value": "Cluster"}]""")));
         }
+        if (!service.Addresses.IsEmpty && service.Addresses.All(frontend => frontend.Address.IsV6 != route.Source.IsV6))
+        {
+            return Create(Cause.NoEndpoint, $"Service {Key} is single-stack, and has no {route.Source.Family} endpoint", gap,
+                new Remedy("Set its ipFamilyPolicy to PreferDualStack:", $"kubectl edit service {DiagnosisText.KubectlArgs(Key)}"));
+        }
         var slices = SlicesRemedy(service, "See its EndpointSlices:");
         if (!familyEndpoints.Exists(e => e.Period.Overlaps(gap)) && timeline.Endpoints.Any(e => IsReady(e) && e.Period.To >= gap.To))
         {

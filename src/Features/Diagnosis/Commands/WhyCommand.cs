@@ -105,7 +105,8 @@ internal sealed class WhyCommand(CommonOptions common)
                 : throw new CommandException(ExitCode.Failure, e.Message, e);
         }
         // Journal events cover all namespaces, so a team (a namespace-scoped user) can't see them.
-        var events = to is not null && common.Team is null && (common.IsJson(parsed) || parsed.GetValue(common.Verbose))
+        var events = to is not null && !EndpointName.Parse(to, "").IsLocalhost && common.Team is null
+            && (common.IsJson(parsed) || parsed.GetValue(common.Verbose))
             ? await ExplainEventsAsync(session, parsed, result, since ?? new EventBound(null, source.Range.Since), until)
             : null;
         await WriteAsync(parsed, result, events);
@@ -164,6 +165,8 @@ internal sealed class WhyCommand(CommonOptions common)
         {
             (null, _) => parsed.GetValue(_allNamespaces) ? FailureSurvey.RunForClusterAsync(source) : FailureSurvey.RunForNamespaceAsync(source, ns),
             (var end, null) => FailureSurvey.RunForNameAsync(source, EndpointName.Parse(end, ns), protocol, port),
+            // Connections to localhost have no path, and are among the pod's own failures.
+            var (end, to) when EndpointName.Parse(to, ns).IsLocalhost => FailureSurvey.RunForNameAsync(source, EndpointName.Parse(end, ns), null, null),
             var (from, to) => ConnectionDiagnosis.DiagnoseAsync(
                 source, from, to, (ns, (common.Team?.Namespace ?? parsed.GetValue(_namespace)) is not null), protocol, port, parsed.GetValue(_established)),
         };

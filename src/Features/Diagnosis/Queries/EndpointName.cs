@@ -34,6 +34,8 @@ internal sealed partial record EndpointName(EndpointKind Kind, string Namespace,
     /// <summary>The kind as it was written. Without a namespace before it, it may be a namespace itself, as in <c>job/runner</c>.</summary>
     public string? KindPrefix { get; private init; }
 
+    public bool IsLocalhost => KindPrefix is null && Name is "localhost" or "127.0.0.1" or "::1";
+
     private bool IsUrl { get; init; }
 
     /// <exception cref="CommandException">The text has none of the accepted forms.</exception>

@@ -58,6 +58,6 @@ internal static class NodeEnds
             return new UnknownNameException("only the cluster's administrators can ask about a node. Name a pod, a Service or an address.");
         var similar = UnknownNameException.FindSimilarNames(name.Name, source.Nodes.Select(node => $"node/{node.Name}"));
         return new UnknownNameException($"no {name} is known. "
-            + (similar.Length > 0 ? $"Did you mean {DiagnosisText.List(similar, "or")}?" : "kubectl get nodes lists them."));
+            + (similar.Length > 0 ? $"Did you mean {DiagnosisText.List(similar, "or")}?" : "Check the name, and --since for a deleted node."));
     }
 }

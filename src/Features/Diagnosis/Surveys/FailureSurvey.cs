@@ -109,7 +109,8 @@ internal sealed class FailureSurvey(EvidenceSource source, string scope, Func<At
         var failed = Deduplicate([.. Attempt.Extract(records, source.Range)]).Where(filter).ToList();
         var notes = records.SelectMany(node => node.Value.Gaps, (node, gap) => (node.Key.Value, gap)).GroupBy(p => p.gap, p => p.Value)
             .Select(group => $"{(group.Count() == 1 ? "Node" : "Each of the nodes")} {DiagnosisText.List(group)}: {group.Key}.").ToList();
-        notes.AddRange(await StackErrorNotes.ReadAsync(source, nodes, Subjects));
+        var (insidePods, podNotes) = await PodErrors.ReadAsync(source, nodes, Subjects);
+        notes.AddRange(podNotes);
         var history = await ClientHistory.ReadAsync(source, failed);
         var connections = SurveyedConnection.Group(
             Deduplicate([.. failed.Where(attempt => attempt.Flow.Lookup is null), .. await FindAtRiskAsync(nodes, records, notes)]), history);
@@ -124,7 +125,9 @@ internal sealed class FailureSurvey(EvidenceSource source, string scope, Func<At
             EndAbandonedAddresses(route);
 
         var (ranked, folded) = ranking.Rank(diagnosed, connections, failed);
-        ImmutableArray<Incident> incidents = [.. await ClusterNames.ExplainAsync(source, ranked)];
+        ImmutableArray<Incident> incidents =
+            [.. (await ClusterNames.ExplainAsync(source, ranked)).Concat(insidePods)
+                .OrderBy(incident => (incident.To is not null, incident.FoldedAs is not null))];
         var unfolded = candidates.FindAll(connection => !folded.Any(line => line.Kind == connection.Noise));
         var prominent = incidents.RemoveAll(incident => incident.FoldedAs is not null);
         var (status, summary) = Summarize(prominent, isComplete: source.MissingNodes.Count == 0 && records.Values.All(node => node.HasRecords),

@@ -78,7 +78,7 @@ public enum NetworkErrorKind
     [JsonStringEnumMemberName("noSockets")]
     NoSockets,
 
-    /// <summary>A connection to a loopback address failed.</summary>
+    /// <summary>Connections to a loopback address failed. The limit is 1 if the port has a listening socket with another address.</summary>
     [JsonStringEnumMemberName("localhost")]
     Localhost,
 

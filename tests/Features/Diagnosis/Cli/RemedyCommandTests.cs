@@ -49,6 +49,7 @@ public sealed partial class RemedyCommandTests(RemedyCluster cluster) : Workload
         ["unready pod"] = ("kubectl describe pods -n shop -l", t => t.ServeAsync(DbService, s_viaService, [new(t.Flow.Target.Address, EndpointState.Unready)])),
         ["no pod"] = ("kubectl get pods,events", t => t.RemoveServerAsync()),
         ["refusal"] = ("kubectl logs -n shop", t => t.FailAsync(t.Flow, TrafficOutcome.Refused, s_direct)),
+        ["restart"] = ("kubectl logs --previous", t => t.CrashAsync()),
         ["silent pod"] = ("kubectl describe pod -n shop", t => t.HangAsync()),
         ["proxy"] = ("kubectl get pods -A",
             t => t.FailAsync(t.Flow with { Target = Flows.External("10.96.0.9"), Port = 80 }, TrafficOutcome.Refused, s_viaService)),
@@ -140,6 +141,13 @@ public sealed partial class RemedyCommandTests(RemedyCluster cluster) : Workload
     private async Task<string[]> RemoveServerAsync()
     {
         await NodeB.DetachAsync("shop/db-0");
+        return s_direct;
+    }
+
+    private async Task<string[]> CrashAsync()
+    {
+        await FailAsync(Flow, TrafficOutcome.Refused, s_direct);
+        await RecordPodAsync(pod => pod with { Restarts = 1, LastExit = new ContainerExit(Clock.Now, "main", "Error", 1) });
         return s_direct;
     }
 

@@ -67,6 +67,10 @@ public abstract class WorkloadIncidentTestBase : RecordedIncidentTestBase
         Services = [service], Slices = [new SliceRecord("shop", "db-1", "db", [new PortRecord("", PortRange.Tcp, 5432)], [.. endpoints])], HasServices = true,
     });
 
+    /// <summary>Records a state of db-0.</summary>
+    private protected Task RecordPodAsync(Func<PodRecord, PodRecord> change) =>
+        RecordAsync(NodeB, EvidenceRecorded.Empty with { Pods = [change(new PodRecord(Clock.Now, "shop", "db-0"))] });
+
     private protected static EndpointRecord Ready(TrafficEnd pod) => new(pod.Address, EndpointState.Ready);
 
     /// <summary>Creates the NetworkPolicy lock, which isolates a pod of the second node.</summary>

@@ -9,6 +9,8 @@ namespace Fabric.Messages.Tests;
 [Trait("Feature", "diagnosis")]
 public sealed class EvidenceFixtureTests
 {
+    private const string FirstFixture = "evidence-recorded-1";
+
     private static readonly EventCatalog s_catalog = new EvidenceEvents().SeparateCatalog;
 
     [Fact]
@@ -36,12 +38,24 @@ public sealed class EvidenceFixtureTests
         Assert.Equal(s_catalog.Encode(state.ToEvent()), s_catalog.Encode(read.ToEvent()));
     }
 
-    private static EvidenceRecorded Decode()
+    [Fact]
+    public void Pods_errors_and_routes_are_stored_too_and_a_snapshot_keeps_the_pods_that_exist()
     {
-        Assert.True(s_catalog.TryDecode(Assert.Single(s_catalog.Manifests), Stored(), out var decoded));
+        const string Fixture = "evidence-recorded-1-pods";
+        var decoded = Decode(Fixture);
+
+        var snapshot = (EvidenceState)EvidenceJournal.Instance.Read(EvidenceJournal.Instance.ToSnapshot(EvidenceState.Empty.Apply(decoded), 1));
+
+        Assert.True(JsonNode.DeepEquals(JsonNode.Parse(Stored(Fixture)), JsonNode.Parse(s_catalog.Encode(decoded))));
+        Assert.Equal(decoded.Pods!.Value[0], Assert.Single(snapshot.Pods.Values));
+    }
+
+    private static EvidenceRecorded Decode(string fixture = FirstFixture)
+    {
+        Assert.True(s_catalog.TryDecode(Assert.Single(s_catalog.Manifests), Stored(fixture), out var decoded));
         return (EvidenceRecorded)decoded;
     }
 
-    private static byte[] Stored([CallerFilePath] string here = "") =>
-        File.ReadAllBytes(Path.Combine(Path.GetDirectoryName(here)!, "Fixtures", "Evidence", "evidence-recorded-1.json"));
+    private static byte[] Stored(string fixture = FirstFixture, [CallerFilePath] string here = "") =>
+        File.ReadAllBytes(Path.Combine(Path.GetDirectoryName(here)!, "Fixtures", "Evidence", $"{fixture}.json"));
 }

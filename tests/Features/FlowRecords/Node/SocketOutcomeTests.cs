@@ -124,6 +124,7 @@ public sealed class SocketOutcomeTests
             for (var i = 0; i < 10; i++)
                 await rig.ConnectAsync();
         }),
+        ("nothing listens on localhost", "Localhost", (rig, _, _) => rig.DialLocalhostAsync()),
         ("an attempt never leaves the pod", "Untracked", (rig, _, _) => rig.DialAsync(isTracked: false, port: 9)),
     ];
 

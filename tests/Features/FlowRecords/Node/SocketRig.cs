@@ -87,6 +87,13 @@ internal sealed class SocketRig : IDisposable
         return client;
     }
 
+    public async Task DialLocalhostAsync()
+    {
+        using var client = NewSocket(_client, 0);
+        await Assert.ThrowsAsync<SocketException>(() =>
+            client.ConnectAsync(_client.AddressFamily == AddressFamily.InterNetwork ? IPAddress.Loopback : IPAddress.IPv6Loopback, Port));
+    }
+
     public async Task<(Socket Client, Socket Server)> ConnectAsync()
     {
         var (client, server) = (await DialAsync(), await _listener.AcceptAsync());

@@ -20,6 +20,7 @@ internal sealed class NetworkStack : IDisposable
     private readonly IpAddress? _address;
     private readonly NetworkErrorLog _errors;
     private readonly StackCounters _counters = new();
+    private readonly LoopbackAttempts _loopback = new();
     private NetworkCounters? _snmp;
     private TcpSockets? _sockets;
     private ClosedTcpSockets? _closed;
@@ -112,12 +113,11 @@ internal sealed class NetworkStack : IDisposable
 
     private int ReadEvents(DateTimeOffset now) => _closed!.Read(socket =>
     {
-        if (socket is { Remote.Port: > 0, Info.BytesAcknowledged: 0, Info.BytesReceived: 0 } && IPAddress.IsLoopback(socket.Remote.Address))
-        {
-            if (_address is not null && !_census.IsServer(socket))
-                _errors.Add(new NetworkError(NetworkErrorKind.Localhost, _address, now, now, 1) { Port = (ushort)socket.Remote.Port });
-        }
-        else if (socket.Remote.Port != 0 && !_census.IsServer(socket))
+        if (socket.Remote.Port == 0 || _census.IsServer(socket))
+            return;
+        if (IPAddress.IsLoopback(socket.Remote.Address))
+            _loopback.Add(socket);
+        else
             Tracker.OnClientClosed(socket, () => _sockets!.StateOf(socket.Local, socket.Remote) is TcpState.TimeWait or TcpState.FinWait2, now);
     }, MaxEvents);
 
@@ -143,8 +143,12 @@ internal sealed class NetworkStack : IDisposable
                 if (++count > MaxSockets)
                     throw new OperationCanceledException();
                 _census.Add(socket);
-                if (socket.State != TcpState.Listen)
+                if (socket.State == TcpState.Listen)
+                    return;
+                if (!IPAddress.IsLoopback(socket.Remote.Address))
                     Tracker.OnOpen(socket, _census.IsServer(socket), now);
+                else if (!_census.IsServer(socket))
+                    _loopback.Add(socket);
             });
         }
         catch (OperationCanceledException)
@@ -166,6 +170,8 @@ internal sealed class NetworkStack : IDisposable
             _errors.Add(Error(NetworkErrorKind.AcceptQueueFull, overflows) with { Port = (ushort)port, Limit = queue.Backlog });
         foreach (var (port, connections) in _census.Unread)
             _errors.Add(Error(NetworkErrorKind.NotReading, connections) with { Port = (ushort)port });
+        foreach (var (address, port, count) in _loopback.TakeFailures().Where(_ => _address is not null))
+            _errors.Add(Error(NetworkErrorKind.Localhost, count) with { Peer = address, Port = port, Limit = _census.Listeners.ContainsKey(port) ? 1 : 0 });
         HasUsedUpPorts = false;
         foreach (var (example, isMostlyClosed) in _census.UsedUp)
         {
