@@ -2,6 +2,7 @@ using System.Text;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Fabric.Entities;
+using Fabric.Lab;
 using Fabric.Messages;
 using Fabric.Messages.Cni;
 
@@ -115,7 +116,7 @@ public sealed class CniDelTests(CniLab lab)
         Assert.All((await node.StateAsync()).Pools.Values, pool => Assert.Equal(3, pool.Allocator.Allocations.Count));
         bystander.MustPing(reused.Address);
         bystander.MustPing(reused.AddressV6);
-        Assert.Empty(Directory.GetFiles(DeferredDel.DirectoryOf(node.CniSocket)));
+        LabWait.Until(() => Directory.GetFiles(DeferredDel.DirectoryOf(node.CniSocket)).Length == 0, "the agent has deleted the stored DELs");
         Assert.DoesNotContain(await node.EventsAsync(), e => e.Event is PortEvent.AttachmentOrphaned);
 
         // A reboot does not hide the runtime's request.
