@@ -83,7 +83,7 @@ internal static class ConntrackMessage
                 case Status:
                     report = report with { HasReply = (attributes.BigEndianU32() & SeenReply) != 0, IsAssured = (attributes.BigEndianU32() & Assured) != 0 };
                     break;
-                case ProtocolInfo: report = report with { IsEstablished = IsEstablished(attributes.Nested()) }; break;
+                case ProtocolInfo: report = WithState(report, attributes.Nested()); break;
                 case OriginalCounters: report = report with { Sent = ReadCounters(attributes.Nested()) }; break;
                 case ReplyCounters: report = report with { Replied = ReadCounters(attributes.Nested()) }; break;
             }
@@ -92,14 +92,19 @@ internal static class ConntrackMessage
             ? report with { Entry = new ConntrackEntry(zone, protocol, originalTuple, replyTuple) } : null;
     }
 
-    private static bool IsEstablished(NetlinkAttributes info)
+    private static ConntrackReport WithState(ConntrackReport report, NetlinkAttributes info)
     {
         const ushort Tcp = 1, Sctp = 3, State = 1;
-        const byte TcpEstablished = 3, SctpEstablished = 4;
+        const byte TcpHalfOpen = 2, TcpEstablished = 3, SctpEstablished = 4;
         if (!info.Next() || info.Type is not (Tcp or Sctp))
-            return false;
+            return report;
         var fields = info.Nested();
-        return fields.Next() && fields is { Type: State, Value: [var state] } && state == (info.Type == Tcp ? TcpEstablished : SctpEstablished);
+        if (!fields.Next() || fields is not { Type: State, Value: [var state] })
+            return report;
+        return report with
+        {
+            IsEstablished = state == (info.Type == Tcp ? TcpEstablished : SctpEstablished), IsHalfOpen = info.Type == Tcp && state == TcpHalfOpen,
+        };
     }
 
     private static ConntrackCounters ReadCounters(NetlinkAttributes counters)

@@ -12,6 +12,9 @@ public readonly record struct ConntrackReport(
 
     /// <summary>For TCP and SCTP, whether the handshake was completed.</summary>
     public bool IsAssured { get; init; }
+
+    /// <summary>For TCP, whether the target has accepted, and the source has not acknowledged that (SYN_RECV).</summary>
+    public bool IsHalfOpen { get; init; }
 }
 
 /// <summary>The totals of one direction. Bytes include the IP header.</summary>

@@ -1,5 +1,6 @@
 using Fabric.DomainNames;
 using Fabric.FlowRecords;
+using Fabric.Messages;
 
 namespace Fabric.Diagnosis;
 
@@ -99,6 +100,10 @@ internal static class ClusterNames
         // Two labels are more often a domain than a Service and its namespace.
         if (lookup.Name.Count('.') == 1 && timeline.Suggestions.IsEmpty)
             return incident;
+        // A StatefulSet's pod has a name only below its headless Service.
+        var parents = timeline.Suggestions.Select(key => key.Split('/'))
+            .Where(key => key[0] == ns && PodNames.BelongsTo(name, EndpointKind.StatefulSet, key[1]));
+        elsewhere.AddRange(parents.Select(key => $"{name}.{key[1]}.{ns}.svc"));
         var similar = elsewhere.Count > 0 ? elsewhere : [.. UnknownNameException.FindSimilarNames(name, timeline.Suggestions)];
         return Explain(incident, $"namespace {ns} has no Service {name}",
             similar.Count > 0 ? $"Did the client mean {DiagnosisText.List(similar, "or")}?" : "Check the name and the namespace, or create the Service.");
@@ -106,6 +111,11 @@ internal static class ClusterNames
 
     private static Incident WithService(Incident incident, FailedLookup lookup, ServiceTimeline timeline, ServiceRecord service, string? host)
     {
+        if (IpAddress.TryParse(service.ExternalName, null, out var address))
+        {
+            return Explain(incident, $"the externalName of Service {service.Key} is the address {address}, which DNS takes for a name",
+                "Use a Service without a selector, and an EndpointSlice with that address.");
+        }
         if (service.ExternalName is { } alias)
             return Explain(incident, $"Service {service.Key} is an alias of {alias}", $"Check that {alias} is a full domain name, and resolves.");
         var time = incident.From + (incident.To - incident.From) / 2 ?? incident.To ?? DateTimeOffset.MaxValue;

@@ -42,7 +42,7 @@ internal static class DnsDiagnosis
     public static IEnumerable<Attempt> FailedLookups(RoutePlan plan)
     {
         var target = plan.Connection.Target;
-        var service = target.Address is null ? target.Service?.Versions[^1].Service.Name : null;
+        var service = target.ServiceName ?? (target.Address is null ? target.Service?.Versions[^1].Service.Name : null);
         return plan.Attempts.Where(a => a.Flow.Lookup is { Name: var asked }
             && ($"{asked}.".StartsWith($"{target.Domain}.", StringComparison.Ordinal) || service is not null && ClusterNames.MayMean(asked, service)));
     }

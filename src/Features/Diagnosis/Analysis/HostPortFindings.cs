@@ -1,3 +1,4 @@
+using Fabric.FlowRecords;
 using Fabric.Messages;
 using Fabric.Policy;
 
@@ -55,7 +56,9 @@ internal static class HostPortFindings
             return unanswered with
             {
                 Evidence = unanswered.Evidence.Add($"{address}. Its firewall and host port rules were not evaluated."),
-                LikelyCause = $"A firewall on {node}, or a security group before it, drops {route.PortName}.",
+                // Linux limits its ICMP errors, so some refused datagrams look unanswered.
+                LikelyCause = route.Attempts.Exists(p => p.Attempt.Outcome == TrafficOutcome.Refused) ? null
+                    : $"A firewall on {node}, or a security group before it, drops {route.PortName}.",
                 Remedy = new Remedy($"On {node}, look for a rule that drops the port, or forwards it to a pod that is gone:",
                     $"(nft list ruleset; iptables-save) | grep -w {unanswered.Leg.Port}"),
             };

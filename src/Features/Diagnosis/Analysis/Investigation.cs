@@ -36,6 +36,7 @@ internal static class Investigation
             await HostPortFindings.RefineAsync(source, route);
             pods.Refine(route);
             errors.Refine(route);
+            UnsentFindings.AddTo(route, errors, source.EndTime);
             await new OutsideFindings(source, evidence, errors).RefineAsync(route);
             new RuledOut(evidence, pods).AddTo(route);
             BlindSpots.AddTo(route, errors, pods);

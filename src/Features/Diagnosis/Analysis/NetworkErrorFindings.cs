@@ -19,7 +19,6 @@ internal sealed class NetworkErrorFindings(EvidenceSource source, IReadOnlyDicti
             if (route.Findings[i] is { Failures: [var first, ..] failures } finding)
                 route.Findings[i] = Refine(route, finding, new Period(first.Time, failures[^1].Time));
         }
-        AddMissingRoute(route);
         AddDroppedDatagrams(route);
     }
 
@@ -220,27 +219,5 @@ internal sealed class NetworkErrorFindings(EvidenceSource source, IReadOnlyDicti
                 ? new Remedy($"Open port {leg.Port} in the firewall {place}. This lists its rules there:", "(nft list ruleset; iptables-save) | grep -i reject")
                 : new Remedy($"Check the route on {router}:", $"ip route get {leg.Address}"),
         };
-    }
-
-    /// <summary>A connect() without a route leaves only a counter, and no destination. It explains a route that has had no attempts since.</summary>
-    private void AddMissingRoute(ClientRoute route)
-    {
-        var kind = route.Source.IsV6 ? NetworkErrorKind.NoRouteV6 : NetworkErrorKind.NoRouteV4;
-        if (route.Client.Pod is null || !CurrentErrorsOf(route.Client).Any(error => error.Kind == kind) || route.Findings.Exists(f => f.Period.IsOpen))
-            return;
-        var errors = ErrorsOf(route.Client, Period.Always).Where(error => error.Kind == kind).ToList();
-        var (began, lastAttempt) = (errors[0].First, route.Attempts.Max(p => (DateTimeOffset?)p.Attempt.Time));
-        var hasStopped = lastAttempt is { } last
-            ? (last - began).Duration() < s_currentTime && source.EndTime - last > Attempt.Tolerance
-            : !route.ClientAttempts.Exists(attempt => attempt.Time - began > s_currentTime);
-        if (!hasStopped)
-            return;
-        route.Findings.Add(new Finding(Cause.InsidePod, $"its pod lacks an {route.Source.Family} route",
-            Period.Since(lastAttempt > began ? lastAttempt.Value : began))
-        {
-            Evidence = [$"Its kernel found no route {DiagnosisText.Count(errors.Sum(error => error.Count), "time")}. Such attempts send no packet."],
-            LikelyCause = "A VPN client, an init container or another CNI plugin has removed the pod's default route.",
-            Remedy = new Remedy($"In {route.Client.Pod}, look at the routes:", route.Source.IsV6 ? "ip -6 route" : "ip route"),
-        });
     }
 }

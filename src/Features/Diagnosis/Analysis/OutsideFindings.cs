@@ -14,6 +14,8 @@ internal sealed class OutsideFindings(EvidenceSource source, IReadOnlyDictionary
     /// <summary>Other clients that open this many times as many connections may have used up a limit that all share.</summary>
     private const int BusyFactor = 3;
 
+    private static readonly Cidr s_nat64 = Cidr.Parse("64:ff9b::/96"), s_linkLocal = Cidr.Parse("169.254.0.0/16");
+
     public async Task RefineAsync(ClientRoute route)
     {
         for (var i = 0; i < route.Findings.Count; i++)
@@ -27,7 +29,8 @@ internal sealed class OutsideFindings(EvidenceSource source, IReadOnlyDictionary
                 .LastOrDefault(scan => scan.Target == leg.Address && scan.At - period.To < TimeSpan.FromMinutes(1));
             var reports = errors.ErrorsOf(route.Client, period).Where(error => (error.Peer, error.Port) == (leg.Address, leg.Port)).ToList();
             route.Findings[i] = WrongRoute(finding, node, path) ?? (!finding.IsUnexplained ? finding
-                : DroppedByNode(finding, route, node, reports) ?? await BeyondNodeAsync(finding, route, node, period, path, reports));
+                : ReplyLost(finding, route, node, reports) ?? DroppedByNode(finding, route, node, reports)
+                    ?? await BeyondNodeAsync(finding, route, node, period, path, reports));
         }
     }
 
@@ -52,10 +55,21 @@ internal sealed class OutsideFindings(EvidenceSource source, IReadOnlyDictionary
         };
     }
 
+    /// <summary>Every handshake is half open for a moment, so one observation proves nothing.</summary>
+    private static Finding? ReplyLost(Finding finding, ClientRoute route, NodeName node, List<NetworkError> reports) =>
+        reports.Where(error => error.Kind == NetworkErrorKind.ReplyLost).Sum(error => error.Count) < 2 ? null : finding with
+        {
+            Reason = $"the replies of {finding.Leg!.Target} reach {node}, and don't get from there to the pod",
+            IsUnexplained = false,
+            Evidence = finding.Evidence.Add("The host's conntrack saw the server accept, and no acknowledgement from the client."),
+            LikelyCause = $"A routing rule on {node}, such as a VPN's, diverts packets for its pods, or a firewall there or in the pod drops the replies.",
+            Remedy = new Remedy($"On {node}, look at the route to the pod:", $"ip route get {route.Source}; ip rule"),
+        };
+
     private static Finding? DroppedByNode(Finding finding, ClientRoute route, NodeName node, List<NetworkError> reports)
     {
         // Node-local services, such as DNS caches, exempt their packets from conntrack.
-        var isLinkLocal = Cidr.Parse("169.254.0.0/16").Contains(finding.Leg!.Address);
+        var isLinkLocal = s_linkLocal.Contains(finding.Leg!.Address);
         if (isLinkLocal || !reports.Exists(error => error.Kind == NetworkErrorKind.NotForwarded) || reports.Exists(e => e.Kind == NetworkErrorKind.Forwarded))
             return null;
         var isToNode = finding.Leg.Target.Node == node;
@@ -80,7 +94,8 @@ internal sealed class OutsideFindings(EvidenceSource source, IReadOnlyDictionary
             finding = finding with
             {
                 Evidence = finding.Evidence.Add($"They passed the firewall of {node} and left it as {sentAs}{way}."),
-                LikelyCause = sentAs == route.Source && leg.Target.Node is null
+                LikelyCause = s_nat64.Contains(leg.Address) ? "DNS64 made up this address for an IPv4 host, and no NAT64 gateway translates it."
+                    : sentAs == route.Source && leg.Target.Node is null
                     ? "They keep the pod's address, and the destination or a router has no route back to it, or rejects it."
                     : finding.LikelyCause ?? $"A firewall or security group beyond {node} drops them, or the host is down.",
                 Remedy = leg.Target.Node is null ? new Remedy($"Check that the firewalls on the way, and the host itself, admit {sentAs}.") : finding.Remedy,
@@ -126,7 +141,7 @@ internal sealed class OutsideFindings(EvidenceSource source, IReadOnlyDictionary
         if (leg.Target.Node is null && FamilyFact(attempts, route, node, hasWorked) is { } family)
             return Infer(family, $"The network beyond {node} lacks IPv6 connectivity, or its firewall allows only IPv4.");
         return finding.IsIntermittent
-            ? finding with { LikelyCause = "A NAT gateway on the way lacks ports, the server limits connections, or packets are lost." }
+            ? finding with { LikelyCause = "A NAT gateway lacks ports, a load balancer has a bad backend, or a filter drops some source ports." }
             : finding;
 
         Finding Infer(string fact, string inference) => finding with { Evidence = finding.Evidence.Add(fact), LikelyCause = inference };

@@ -152,6 +152,15 @@ internal sealed class RuleFindings(EvidenceSource source, IReadOnlyDictionary<Pa
                 Remedy = source.Team is null ? new Remedy("See which pod had it:", $"kubectl fabric ip history {leg.Address}") : null,
             };
         }
+        if (leg is not null
+            && exchange is { Ends.Target: null, Fault: PacketOutcome.Dropped { Verdict.Table: (byte)PipelineTable.Forward, Node.Bridge: { } bridge } }
+            && source.OwnersOf(leg.Address).Count == 0 && bridge.ClusterCidrs.Where(cidr => cidr.Contains(leg.Address)).ToList() is [var range, ..])
+        {
+            return new Finding(Cause.NoPod, $"{leg.Address} lies in the cluster's pod range {range}, and no node has it", period, leg)
+            {
+                LikelyCause = "It is a former pod's address, or the pod range overlaps with a network outside the cluster.",
+            };
+        }
         var chain = !findsCause ? null : result.Flip is { } flip ? await flip.FindCauseAsync(cancellationToken)
             : await new TraceReport(histories).FindCauseAsync(exchange, cancellationToken);
         // The period's end is exclusive.

@@ -1,4 +1,5 @@
 using Fabric.DomainNames;
+using Fabric.FlowRecords;
 
 namespace Fabric.Diagnosis;
 
@@ -12,7 +13,8 @@ internal static class UpstreamDiagnosis
     /// <returns>The resolvers' connections that have failed; none if all lookups were answered.</returns>
     public static async Task<List<RoutePlan>> PlanAsync(EvidenceSource source, RoutePlan plan, List<RoutePlan> lookups)
     {
-        var hasFailed = plan.Attempts.Exists(a => a.Flow.Lookup is { Error: not FailedLookup.NoSuchName }
+        var hasFailed = lookups.Count > 0 && (await LateAnswersAsync(source, plan)).Count > 0
+            || plan.Attempts.Exists(a => a.Flow.Lookup is { Error: not FailedLookup.NoSuchName }
             || a is { IsSuccess: false, Flow.Lookup: null, RequestedPort: DnsLayout.DnsPort });
         var resolvers = lookups.SelectMany(lookup => lookup.Routes).SelectMany(route => route.Legs).Where(leg => leg.Target.Node is not null)
             .Select(leg => leg.Target).DistinctBy(end => end.Addresses[0]).ToList();
@@ -34,12 +36,32 @@ internal static class UpstreamDiagnosis
         return plans;
     }
 
+    /// <summary>An answer that comes after the client has given up is a success to conntrack. Only the client's kernel counts it as undelivered.</summary>
+    public static async Task<List<NetworkError>> LateAnswersAsync(EvidenceSource source, RoutePlan plan)
+    {
+        var clients = plan.Routes.Select(route => route.Client).Where(client => client is { Pod: not null, Node: not null }).Distinct().ToList();
+        var errors = new NetworkErrorFindings(source, await source.QueryAsync(clients.Select(c => c.Node!.Value), EvidenceRoutes.Node, _ => source.Range));
+        return [.. clients.SelectMany(client => errors.ErrorsOf(client, Period.Since(source.Range.Since)))
+            .Where(e => e.Kind == NetworkErrorKind.LateDatagrams)];
+    }
+
+    /// <summary>The incidents of upstream servers during which the clients' answers came too late, and no other lookup failure was recorded.</summary>
+    public static IEnumerable<Incident> SlowLookups(List<Incident> upstream, List<NetworkError> lateAnswers, List<Incident> known) =>
+        from cause in upstream
+        let period = new Period(cause.From ?? DateTimeOffset.MinValue, cause.To ?? DateTimeOffset.MaxValue)
+        let late = lateAnswers.FindAll(error => period.Contains(error.Last, 2 * Attempt.Tolerance) || period.Contains(error.First))
+        where late.Count > 0 && cause.Attempts > 0 && !known.Exists(lookup => Overlap(lookup, cause))
+        let count = late.Sum(error => error.Count)
+        select Explain(new Incident(Cause.Lookup, "its DNS lookups time out", cause.From, cause.To, count, [], [],
+            [$"{DiagnosisText.Count(count, "datagram")} reached the client after it had closed the socket."], null) { IsDnsFailure = true }, [cause]);
+
+    private static bool Overlap(Incident one, Incident other) => !(other.From - one.To > Attempt.Tolerance) && !(one.From - other.To > Attempt.Tolerance);
+
     /// <param name="upstream">The incidents of the resolvers' own connections.</param>
     public static Incident Explain(Incident lookup, List<Incident> upstream)
     {
         // A resolver answers as soon as its upstream server does, which flow records see only at its next query.
-        var cause = upstream.Find(other => other.Attempts > 0
-            && !(other.From - lookup.To > Attempt.Tolerance) && !(lookup.From - other.To > Attempt.Tolerance));
+        var cause = upstream.Find(other => other.Attempts > 0 && Overlap(lookup, other));
         if (cause is null || lookup.Cause is not (Cause.Lookup or Cause.NoAnswer) || lookup.Reason.Contains(FailedLookup.NoSuchName, StringComparison.Ordinal))
             return lookup;
         return lookup with

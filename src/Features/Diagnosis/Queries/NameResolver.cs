@@ -25,7 +25,10 @@ internal sealed class NameResolver(EvidenceSource source)
             return await FindServiceByIpAsync(address, port) ?? await ResolveAddressAsync(address);
         var found = name.Kind == EndpointKind.Domain ? await ResolveDomainAsync(name.Name, name.Namespace, clients) : await ResolveObjectAsync(name);
         for (var depth = 0; depth < MaxAliases && found.Service?.Versions[^1].Service.ExternalName is { } alias; depth++)
-            found = await ResolveDomainAsync(alias.TrimEnd('.'), name.Namespace, clients) with { Name = $"{found.Name} ({alias})" };
+        {
+            var asked = found.ServiceName ?? found.Service.Versions[^1].Service.Name;
+            found = await ResolveDomainAsync(alias.TrimEnd('.'), name.Namespace, clients) with { Name = $"{found.Name} ({alias})", ServiceName = asked };
+        }
         return found;
     }
 

@@ -16,6 +16,9 @@ internal sealed record ResolvedEndpoint(string Name, ImmutableArray<ConnectionEn
     /// <summary>The name that a client looks up first.</summary>
     public string? Domain { get; init; }
 
+    /// <summary>The name of a Service that the client asks for, if that is an alias or does not exist.</summary>
+    public string? ServiceName { get; init; }
+
     /// <summary>Whether a query without a port tests ping, rather than the recorded ports.</summary>
     public bool DefaultsToPing { get; init; }
 

@@ -38,14 +38,16 @@ internal sealed class ConnectionDiagnosis(EvidenceSource source, RoutePlan plan,
             return await DiagnoseAsync(
                 source, new ConnectionQuery(clients, await names.ResolveTargetAsync(target, port, clients.Instances), protocol, port, isEstablished));
         }
-        catch (UnknownNameException e) when (e.IsHidden)
+        catch (UnknownNameException e) when (e.IsHidden || target.Kind is EndpointKind.Any or EndpointKind.Service or EndpointKind.Domain)
         {
-            // A client whose DNS lookup fails never connects, so the destination is hidden from a namespace-scoped user.
+            // The client may look up the same unknown name. It then never connects, so the destination is also hidden from a namespace-scoped user.
             var unresolved = new ResolvedEndpoint($"{target}", [])
             {
                 Domain = target.Kind == EndpointKind.Domain ? target.Name : $"{target.Name}.{target.Namespace}",
+                ServiceName = target.Name.Split('.')[0],
             };
-            if (await DiagnoseAsync(source, new ConnectionQuery(clients, unresolved, protocol, port)) is { IsFailing: true } result)
+            if (await DiagnoseAsync(source, new ConnectionQuery(clients, unresolved, protocol, port)) is { IsFailing: true } result
+                && (e.IsHidden || result.Incidents.Any(incident => incident is { Cause: Cause.Lookup, To: null })))
                 return result;
             throw;
         }
@@ -70,6 +72,11 @@ internal sealed class ConnectionDiagnosis(EvidenceSource source, RoutePlan plan,
     private async Task<DiagnosisResult> BuildResultAsync(List<EvidenceGap> gaps)
     {
         var ofLookups = await ClusterNames.ExplainAsync(source, LookupIncidents());
+        if (upstreams.Count > 0 && plan.Connection.Target is { Domain: not null, Service: null })
+        {
+            var lateAnswers = await UpstreamDiagnosis.LateAnswersAsync(source, plan);
+            ofLookups.AddRange([.. UpstreamDiagnosis.SlowLookups(Incidents.Of(upstreams, source.Range.Since), lateAnswers, ofLookups)]);
+        }
         var incidents = ofLookups.Concat(Incidents.Of([plan], source.Range.Since)).OrderByDescending(i => i.To ?? DateTimeOffset.MaxValue).ToList();
         var nodes = plan.Routes.SelectMany(route => route.Nodes).Distinct().ToImmutableArray();
         var (missing, formerNodes) = MissingEvidence.Of(source, plan, lookups);

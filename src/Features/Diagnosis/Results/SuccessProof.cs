@@ -4,8 +4,8 @@ namespace Fabric.Diagnosis;
 /// <param name="routes">Each one running client's connections to the destination. A route has a leg for each target pod or endpoint.</param>
 internal sealed class SuccessProof(EvidenceSource source, List<ClientRoute> routes)
 {
-    /// <summary>A client counts as steady after this many connections within at least as many seconds.</summary>
-    private const int SteadyConnections = 8;
+    /// <summary>A client counts as steady after this many connections, if they were not one burst.</summary>
+    private const int SteadyConnections = 8, SteadySeconds = 4;
 
     /// <summary>A steady client has gone silent after this many of its usual gaps.</summary>
     private const int SilentGaps = 5;
@@ -74,7 +74,7 @@ internal sealed class SuccessProof(EvidenceSource source, List<ClientRoute> rout
         if (attempts is not [.., var last] || attempts.FindAll(attempt => last.Time - attempt.Time < s_maxAge) is not [var first, ..] steady)
             return null;
         var (count, span) = (Attempt.CountDistinct(steady), last.Time - first.Time);
-        if (count < SteadyConnections || span.TotalSeconds < SteadyConnections)
+        if (count < SteadyConnections || span.TotalSeconds < SteadySeconds)
             return null;
         var gap = span / (count - 1);
         var silence = source.EndTime - ofClient.SelectMany(route => route.RepliesFrom(null)).Append(last.Time).Max() - Uncertainty;

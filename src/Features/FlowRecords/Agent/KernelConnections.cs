@@ -117,7 +117,7 @@ internal sealed class KernelConnections(ConnectionSums sums, OutcomeHints hints,
         if (IsAnswered(report))
             _attempts.OnReplied(IdOf(report), key, _now);
         else if (!report.IsEstablished)
-            _attempts.OnDestroyed(IdOf(report), key, report.Entry.Original.SourcePort, isReset: report.Replied.Packets > 0, Sampling, _now);
+            _attempts.OnDestroyed(IdOf(report), key, report.Entry.Original.SourcePort, IsReset(report), Sampling, _now);
         _tracked.Remove(IdOf(report), out var lastDump);
         if (CountsOf(report).IncreaseSince(lastDump.Counts) is { TotalPackets: > 0 } rest)
             sums.Add(key, new TrafficCounts(
@@ -126,7 +126,10 @@ internal sealed class KernelConnections(ConnectionSums sums, OutcomeHints hints,
 
     private void OnDumped(ConntrackReport report, bool isBaseline)
     {
-        if (KeyOf(report) is not { } key)
+        var key = Parse(report);
+        if (report.IsHalfOpen && key.Zone == 0 && sums.LeavesPodNetwork(key))
+            hints.Errors.Add(new NetworkError(NetworkErrorKind.ReplyLost, key.Source, _now, _now, 1) { Peer = key.Target, Port = key.Port });
+        if (!IsRecorded(key))
             return;
         var (id, counts) = (IdOf(report), new TrafficCounts(0, report.IsEstablished ? 1 : 0));
         if (report.IsEstablished || !report.HasReply || !HasEvents)
@@ -146,7 +149,7 @@ internal sealed class KernelConnections(ConnectionSums sums, OutcomeHints hints,
         else if (isBaseline)
             _attempts.Skip(id);
         else if (!report.IsEstablished)
-            _attempts.OnUnreplied(id, key, report.Entry.Original.SourcePort, isReset: report.Replied.Packets > 0, _now);
+            _attempts.OnUnreplied(id, key, report.Entry.Original.SourcePort, IsReset(report), _now);
         // Even an idle host entry identifies which of the bridge's entries are for a Service.
         if (counts != default || key is { Zone: 0, OriginalTarget: not null })
             sums.Add(key, counts, _now);
@@ -171,7 +174,11 @@ internal sealed class KernelConnections(ConnectionSums sums, OutcomeHints hints,
     }
 
     /// <summary>Whether the server answered. SCTP needs the ASSURED flag, because conntrack counts an abort as a reply.</summary>
-    private static bool IsAnswered(in ConntrackReport report) => report.Entry.Protocol == PortRange.Sctp ? report.IsAssured : report.HasReply;
+    /// <remarks>The host sees a reply before it routes it to the client, so there only the client's acknowledgement proves that it arrived.</remarks>
+    private static bool IsAnswered(in ConntrackReport report) =>
+        report.Entry.Protocol == PortRange.Sctp ? report.IsAssured : report.HasReply && !(report.IsHalfOpen && report.Entry.Zone == 0);
+
+    private static bool IsReset(in ConntrackReport report) => report.Replied.Packets > 0 && !report.IsHalfOpen;
 
     private static ulong IdOf(ConntrackReport report) =>
         (ulong)report.Id << 32 | (ulong)report.Entry.Original.SourcePort << 16 | report.Entry.Original.DestinationPort;

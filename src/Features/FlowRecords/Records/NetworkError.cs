@@ -46,9 +46,17 @@ public enum NetworkErrorKind
     [JsonStringEnumMemberName("noRouteV6")]
     NoRouteV6,
 
+    /// <summary>The stack discarded datagrams that were sent, as it does when its own firewall drops them.</summary>
+    [JsonStringEnumMemberName("sendsDiscarded")]
+    SendsDiscarded,
+
     /// <summary>A UDP socket's receive buffer was full.</summary>
     [JsonStringEnumMemberName("datagramsDropped")]
     DatagramsDropped,
+
+    /// <summary>Datagrams arrived for a closed port, as answers do after their client has given up.</summary>
+    [JsonStringEnumMemberName("lateDatagrams")]
+    LateDatagrams,
 
     /// <summary>TCP or UDP packets arrived with a wrong checksum.</summary>
     [JsonStringEnumMemberName("badChecksum")]
@@ -89,6 +97,10 @@ public enum NetworkErrorKind
     /// <summary>The same with an entry, so the host sent it on. The sender is the address that it had then.</summary>
     [JsonStringEnumMemberName("forwarded")]
     Forwarded,
+
+    /// <summary>The host received the answer to such an attempt, and the pod did not acknowledge it.</summary>
+    [JsonStringEnumMemberName("replyLost")]
+    ReplyLost,
 
     /// <summary>An attempt was answered by ICMP "network unreachable".</summary>
     [JsonStringEnumMemberName("icmpNoRoute")]

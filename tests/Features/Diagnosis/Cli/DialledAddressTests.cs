@@ -57,11 +57,13 @@ public sealed class DialledAddressTests : WorkloadIncidentTestBase
         Record(TrafficOutcome.DnsError, 3, Flow with { Protocol = PortRange.Udp, Port = 53, Lookup = new(name, "NXDOMAIN") });
 
         await AssertSaysAsync(["deploy/web"], reason);
+        await AssertSaysAsync(["deploy/web", $"http://{name}"], reason);
     }
 
     [Theory]
     [InlineData(NetworkErrorKind.NotForwarded, "its packets to 203.0.113.7 are dropped on")]
     [InlineData(NetworkErrorKind.Forwarded, "and left it as 192.0.2.1")]
+    [InlineData(NetworkErrorKind.ReplyLost, "and don't get from there to the pod")]
     [InlineData(NetworkErrorKind.IcmpProhibited, "a firewall at 192.0.2.1 rejects it")]
     public async Task The_node_says_how_far_packets_to_the_outside_got(NetworkErrorKind kind, string phrase)
     {
@@ -74,6 +76,10 @@ public sealed class DialledAddressTests : WorkloadIncidentTestBase
 
         await AssertSaysAsync(["deploy/web", "203.0.113.7:5432"], phrase);
     }
+
+    [Fact]
+    public async Task An_outside_address_within_the_pod_range_is_named() =>
+        await AssertSaysAsync(["deploy/web", "10.244.99.7:443"], "10.244.99.7 lies in the cluster's pod range");
 
     [Fact]
     public async Task A_route_into_a_local_bridge_is_named()

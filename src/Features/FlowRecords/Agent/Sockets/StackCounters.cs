@@ -17,7 +17,9 @@ internal enum StackCounter
     TcpOutRsts,
     TcpInCsumErrors,
     IpOutNoRoutes,
+    IpOutDiscards,
     IpReasmFails,
+    UdpNoPorts,
     UdpRcvbufErrors,
     UdpInCsumErrors,
 
@@ -28,7 +30,9 @@ internal enum StackCounter
     TcpExtTCPMemoryPressures,
     TcpExtIPReversePathFilter,
     Ip6OutNoRoutes,
+    Ip6OutDiscards,
     Ip6ReasmFails,
+    Udp6NoPorts,
     Udp6RcvbufErrors,
     Udp6InCsumErrors,
 }
@@ -42,7 +46,9 @@ internal sealed class StackCounters
     [
         (NetworkErrorKind.NoRouteV4, [StackCounter.IpOutNoRoutes]),
         (NetworkErrorKind.NoRouteV6, [StackCounter.Ip6OutNoRoutes]),
+        (NetworkErrorKind.SendsDiscarded, [StackCounter.IpOutDiscards, StackCounter.Ip6OutDiscards]),
         (NetworkErrorKind.DatagramsDropped, [StackCounter.UdpRcvbufErrors, StackCounter.Udp6RcvbufErrors]),
+        (NetworkErrorKind.LateDatagrams, [StackCounter.UdpNoPorts, StackCounter.Udp6NoPorts]),
         (NetworkErrorKind.BadChecksum, [StackCounter.TcpInCsumErrors, StackCounter.UdpInCsumErrors, StackCounter.Udp6InCsumErrors]),
         (NetworkErrorKind.ReversePath, [StackCounter.TcpExtIPReversePathFilter]),
         (NetworkErrorKind.Reassembly, [StackCounter.IpReasmFails, StackCounter.Ip6ReasmFails]),
