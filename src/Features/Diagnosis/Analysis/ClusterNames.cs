@@ -69,6 +69,9 @@ internal static class ClusterNames
         var (lookup, clientNamespace) = (flow.Lookup!, flow.Source.Namespace ?? "default");
         if (lookup.Error is not (FailedLookup.NoSuchName or FailedLookup.NoAddress) || Parse(lookup.Name, clientNamespace) is not var (name, ns, host))
             return incident;
+        // To a team (a namespace-scoped user), another namespace's Service looks like one that does not exist.
+        if (source.IsHidden(ns))
+            return incident;
         var timeline = await ReadAsync(source, name, ns);
         // Two labels may also be a pod and its headless Service.
         if (timeline is { Versions.IsEmpty: true } && lookup.Name.Count('.') == 1

@@ -32,7 +32,7 @@ internal sealed class TeamRouteFilter(EvidenceSource source, TeamScope team, Tea
             if (!isOwnTarget && !team.Owns(route.Client.Pod) || crossesNamespaces && route is { Attempts: [], Legs: [] })
                 plan.Routes.Remove(route);
             for (var i = 0; i < route.Findings.Count; i++)
-                route.Findings[i] = AdaptForTeam(route.Findings[i], target);
+                route.Findings[i] = AdaptForTeam(route.Findings[i], route, target);
         }
     }
 
@@ -44,7 +44,7 @@ internal sealed class TeamRouteFilter(EvidenceSource source, TeamScope team, Tea
     private bool MayBeForeignPod(ConnectionEnd end) =>
         end.Pod is not null ? !team.Owns(end.Pod) : end.Addresses.Any(address => source.OwnerOf(address)?.HasAddress(address) == false);
 
-    private Finding AdaptForTeam(Finding finding, ResolvedEndpoint target)
+    private Finding AdaptForTeam(Finding finding, ClientRoute route, ResolvedEndpoint target)
     {
         var owner = target.Service?.Versions[^1].Service.Namespace ?? (finding.Leg?.Target ?? target.Instances.LastOrDefault())?.Namespace;
         return finding.Cause switch
@@ -53,6 +53,7 @@ internal sealed class TeamRouteFilter(EvidenceSource source, TeamScope team, Tea
                 finding with { Remedy = AdminReferral },
             Cause.NoPod when finding is { Leg: null, Failures: [] } && target is { Service: null, Address: { } address } =>
                 finding with { Reason = $"no pod that is known to namespace {team.Namespace} has the address {address}" },
+            Cause.InsidePod or Cause.SourcePorts or Cause.OtherAddress or Cause.DnsPolicy when team.Owns(route.Client.Pod) => finding,
             _ when owner is null || owner == team.Namespace => finding,
             Cause.WrongPort => finding with { Remedy = new Remedy("Connect to one of its ports.") },
             Cause.NoEndpoint => finding with { Evidence = [], Remedy = TeamReferral(owner) },
