@@ -53,7 +53,7 @@ public sealed class SocketOutcomeTests
         {
             await SendAsync(client, server, 100);
             Abort(client);
-            var (next, peer) = await rig.ConnectAsync();
+            var (next, peer) = rig.Connect();
             await ExchangeAsync(next, peer);
         }),
     ];
@@ -113,19 +113,21 @@ public sealed class SocketOutcomeTests
             rig.Drop("meta l4proto tcp");
             await client.SendAsync(new byte[100]);
         }),
-        ("the accept queue is full", "AcceptQueueFull", async (rig, _, _) =>
+        ("the accept queue is full", "AcceptQueueFull", (rig, _, _) =>
         {
             for (var i = 0; i < 3; i++)
-                await rig.DialAsync();
+                rig.Dial();
+            return Task.CompletedTask;
         }),
-        ("no source port is left", "NoSourcePort SourcePortsOpen", async (rig, _, _) =>
+        ("no source port is left", "NoSourcePort SourcePortsOpen", (rig, _, _) =>
         {
             rig.Run("echo 20000 20009 > /proc/sys/net/ipv4/ip_local_port_range");
             for (var i = 0; i < 10; i++)
-                await rig.ConnectAsync();
+                rig.Connect();
+            return Task.CompletedTask;
         }),
         ("nothing listens on localhost", "Localhost", (rig, _, _) => rig.DialLocalhostAsync()),
-        ("an attempt never leaves the pod", "Untracked", (rig, _, _) => rig.DialAsync(isTracked: false, port: 9)),
+        ("an attempt never leaves the pod", "Untracked", (rig, _, _) => rig.DialUntrackedAsync()),
     ];
 
     [SkippableTheory]
@@ -144,7 +146,7 @@ public sealed class SocketOutcomeTests
         var observed = await Task.WhenAll(cases.Select(async one =>
         {
             using var rig = new SocketRig(isV6);
-            var (client, server) = await rig.ConnectAsync();
+            var (client, server) = rig.Connect();
             await one.Play(rig, client, server);
             return $"{one.Story}: {await rig.ObserveAsync(one.Expected)}";
         }));

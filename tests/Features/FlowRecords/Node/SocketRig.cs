@@ -69,22 +69,21 @@ internal sealed class SocketRig : IDisposable
     public void Drop(string match) =>
         Run($"nft 'add table inet t; add chain inet t c {{ type filter hook input priority 0; }}; add rule inet t c {match} drop'");
 
-    /// <param name="isTracked">Whether the datapath sees the attempt.</param>
-    public async Task<Socket> DialAsync(bool isTracked = true, int port = Port)
+    /// <summary>Blocks, because the kernel would count the wait for a free thread as the connection's idle time.</summary>
+    public Socket Dial()
     {
         var client = NewSocket(_client, 0);
         var key = new ConnectionKey(Zone, PortRange.Tcp, IpAddress.From(_client), IpAddress.From(_server), Port);
-        if (isTracked)
-            _index.Add(key, (ushort)((IPEndPoint)client.LocalEndPoint!).Port);
-        try
-        {
-            await client.ConnectAsync(_server, port);
-        }
-        catch (SocketException)
-        {
-            client.Dispose();
-        }
+        _index.Add(key, (ushort)((IPEndPoint)client.LocalEndPoint!).Port);
+        client.Connect(_server, Port);
         return client;
+    }
+
+    /// <summary>Makes an attempt that fails and that the datapath does not see. After a blocking attempt, the kernel would forget the destination.</summary>
+    public async Task DialUntrackedAsync()
+    {
+        using var client = NewSocket(_client, 0);
+        await Assert.ThrowsAsync<SocketException>(() => client.ConnectAsync(_server, Port + 1));
     }
 
     public async Task DialLocalhostAsync()
@@ -94,9 +93,9 @@ internal sealed class SocketRig : IDisposable
             client.ConnectAsync(_client.AddressFamily == AddressFamily.InterNetwork ? IPAddress.Loopback : IPAddress.IPv6Loopback, Port));
     }
 
-    public async Task<(Socket Client, Socket Server)> ConnectAsync()
+    public (Socket Client, Socket Server) Connect()
     {
-        var (client, server) = (await DialAsync(), await _listener.AcceptAsync());
+        var (client, server) = (Dial(), _listener.Accept());
         _sockets.Add(server);
         return (client, server);
     }

@@ -12,10 +12,16 @@ internal sealed class SocketTracker(SocketObservations observations, Func<IpAddr
 
     private static readonly TimeSpan s_maxAge = TimeSpan.FromMinutes(2);
 
+    /// <summary>The kernel counts a reset at once, but reports the closed socket from a work queue, which a busy node runs late.</summary>
+    private static readonly TimeSpan s_maxEventDelay = TimeSpan.FromSeconds(3);
+
     private readonly Dictionary<ulong, Tracked> _tracked = [];
 
     /// <summary>Closed sockets that wait for the count of the resets that the namespace has sent itself.</summary>
     private readonly List<(TcpSocket Socket, SocketSymptom Symptom, DateTimeOffset At)> _undecided = [];
+
+    /// <summary>The namespace's own resets that were counted before their sockets were reported.</summary>
+    private (long Count, DateTimeOffset Until) _earlyResets;
 
     private int _listNumber;
 
@@ -86,7 +92,12 @@ internal sealed class SocketTracker(SocketObservations observations, Func<IpAddr
     /// <param name="ownResets">How many sockets the namespace has closed with unread data since the last call.</param>
     public void DecideResets(long ownResets, DateTimeOffset now)
     {
-        var othersResets = _undecided.OrderBy(closed => closed.Symptom.Outcome is not null).Skip((int)Math.Min(ownResets, _undecided.Count));
+        var reportedLate = Math.Min(_earlyResets.Count, _undecided.Count(closed => closed.At <= _earlyResets.Until));
+        var reportedInTime = Math.Min(ownResets, _undecided.Count - reportedLate);
+        _earlyResets = ownResets > reportedInTime
+            ? (ownResets - reportedInTime, now + s_maxEventDelay)
+            : (_earlyResets.Count - reportedLate, _earlyResets.Until);
+        var othersResets = _undecided.OrderBy(closed => closed.Symptom.Outcome is not null).Skip((int)(reportedLate + reportedInTime));
         foreach (var (socket, symptom, at) in othersResets)
         {
             if (ObservationOf(socket, isServer: false, at) is { } reset)
