@@ -26,9 +26,9 @@ internal static class ClusterNames
     /// <summary>Only the cluster's DNS knows a Service's name, so asking another server is the fault, whatever becomes of the query.</summary>
     public static async Task ExplainResolversAsync(EvidenceSource source, RoutePlan plan, List<RoutePlan> lookups)
     {
-        // A node-local cache has a link-local address, and forwards to the cluster's DNS.
+        // A node-local cache forwards to the cluster's DNS.
         var foreign = lookups.FindAll(lookup => lookup.Connection.Target is { Service: null, Address: { } address, Instances: [{ Node: null }] }
-            && !$"{address}".StartsWith("169.254.", StringComparison.Ordinal));
+            && !NodeLocalServices.MayUse(address, DnsLayout.DnsPort));
         if (plan.Connection.Target.Service is null || foreign.Count == 0 || await FindClusterDnsAsync(source) is not { } dns)
             return;
         foreach (var route in foreign.SelectMany(lookup => lookup.Routes))
@@ -83,7 +83,7 @@ internal static class ClusterNames
         if (timeline.Versions.LastOrDefault(version => version.Period.Contains(incident.From ?? end) || version.Period.Contains(end)) is not { } current)
             return WithoutService(incident, lookup, timeline, name, ns);
         if (await FindClusterDnsAsync(source) is { } dns && flow.Target.Node is null && !dns.Addresses.Any(frontend => frontend.Address == flow.Target.Address)
-            && !$"{flow.Target.Address}".StartsWith("169.254.", StringComparison.Ordinal))
+            && !NodeLocalServices.MayUse(flow.Target.Address, flow.Port))
         {
             return Explain(incident, $"the client asks {flow.Target.Address}, which is not the cluster's DNS",
                 $"Let the client ask {Describe(dns)}: check its dnsPolicy, its dnsConfig and its own settings.");

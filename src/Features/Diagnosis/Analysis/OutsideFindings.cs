@@ -14,7 +14,7 @@ internal sealed class OutsideFindings(EvidenceSource source, IReadOnlyDictionary
     /// <summary>Other clients that open this many times as many connections may have used up a limit that all share.</summary>
     private const int BusyFactor = 3;
 
-    private static readonly Cidr s_nat64 = Cidr.Parse("64:ff9b::/96"), s_linkLocal = Cidr.Parse("169.254.0.0/16");
+    private static readonly Cidr s_nat64 = Cidr.Parse("64:ff9b::/96");
 
     public async Task RefineAsync(ClientRoute route)
     {
@@ -68,9 +68,8 @@ internal sealed class OutsideFindings(EvidenceSource source, IReadOnlyDictionary
 
     private static Finding? DroppedByNode(Finding finding, ClientRoute route, NodeName node, List<NetworkError> reports)
     {
-        // Node-local services, such as DNS caches, exempt their packets from conntrack.
-        var isLinkLocal = s_linkLocal.Contains(finding.Leg!.Address);
-        if (isLinkLocal || !reports.Exists(error => error.Kind == NetworkErrorKind.NotForwarded) || reports.Exists(e => e.Kind == NetworkErrorKind.Forwarded))
+        if (NodeLocalServices.MayUse(finding.Leg!.Address, finding.Leg.Port)
+            || !reports.Exists(error => error.Kind == NetworkErrorKind.NotForwarded) || reports.Exists(error => error.Kind == NetworkErrorKind.Forwarded))
             return null;
         var isToNode = finding.Leg.Target.Node == node;
         return finding with

@@ -61,6 +61,23 @@ public sealed class DialledAddressTests : WorkloadIncidentTestBase
     }
 
     [Theory]
+    [InlineData("203.0.113.53", true)]
+    [InlineData("2001:db8::53", true)]
+    [InlineData("169.254.20.10", false)]
+    [InlineData("fd00:20::10", false)]
+    public async Task Another_resolver_than_the_clusters_is_blamed_unless_it_may_be_a_cache_on_the_node(string resolver, bool isBlamed)
+    {
+        var dns = new ServiceRecord("kube-system", "kube-dns", [ServiceAddress.Parse("10.96.0.10")], [new PortRecord("", PortRange.Udp, 53)], null);
+        await RecordServiceAsync(DbService, Ready(Flow.Target));
+        await RecordAsync(NodeA, EvidenceRecorded.Empty with { Services = [dns with { IsClusterDns = true }] });
+        PassMinutes(1);
+        Record(TrafficOutcome.DnsError, 3,
+            Flow with { Target = Flows.External(resolver), Protocol = PortRange.Udp, Port = 53, Lookup = new("db.shop.svc", "NXDOMAIN") });
+
+        await AssertSaysAsync(["deploy/web"], isBlamed ? $"the client asks {resolver}, which is not the cluster's DNS" : "Service shop/db exists.");
+    }
+
+    [Theory]
     [InlineData(NetworkErrorKind.NotForwarded, "its packets to 203.0.113.7 are dropped on")]
     [InlineData(NetworkErrorKind.Forwarded, "and left it as 192.0.2.1")]
     [InlineData(NetworkErrorKind.ReplyLost, "and don't get from there to the pod")]
