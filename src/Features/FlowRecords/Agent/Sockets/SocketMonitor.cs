@@ -39,12 +39,15 @@ internal sealed class SocketMonitor(SocketObservations observations, NetworkErro
     private long? _maxStacks;
     private DateTimeOffset _steppedAt;
     private bool _isBusy;
+    private string? _hostFault;
 
     /// <summary>If false, each query reports that the sockets were not read.</summary>
     public required bool IsOn { get; init; }
 
-    /// <summary>Why the host's sockets can't be read; null if they can.</summary>
-    public string? Fault { get; private set; }
+    /// <summary>Why sockets can't be read, unless that concerns only a single pod; null if they can.</summary>
+    public string? Fault => _hostFault ?? (_wanted.Count > _maxStacks
+        ? $"the sockets of some pods can't be read: raise the agent's limit of open files to {OtherDescriptors + NetworkStack.Descriptors * _wanted.Count}"
+        : null);
 
     /// <param name="isQuery">Whether a query waits for the latest observations.</param>
     public void Read(NodeState state, bool isQuery)
@@ -152,7 +155,7 @@ internal sealed class SocketMonitor(SocketObservations observations, NetworkErro
             stack.Tracker.Allowance = TrackedSockets / _stacks.Count;
             Try(sandbox, now, () => stack.List(now));
             budget.Spend(ProcessLimits.ThreadTime - began + s_enterCost);
-            Fault = sandbox == s_host && _stacks.ContainsKey(sandbox) ? null : Fault;
+            _hostFault = sandbox == s_host && _stacks.ContainsKey(sandbox) ? null : _hostFault;
         }
     }
 
@@ -164,7 +167,8 @@ internal sealed class SocketMonitor(SocketObservations observations, NetworkErro
         }
         catch (Exception e) when (e is SystemCallException or NetlinkException or IOException or UnauthorizedAccessException)
         {
-            Fault = sandbox == s_host ? $"TCP sockets can't be read; load tcp_diag: {e.Message}" : Fault;
+            var remedy = e is NetlinkException ? ". Load the kernel module tcp_diag, or set --flow-records-sockets off" : "";
+            _hostFault = sandbox == s_host ? $"TCP sockets can't be read: {e.Message}{remedy}" : _hostFault;
             errors.Add(new NetworkError(NetworkErrorKind.NoSockets, OwnerOf(sandbox), now, now, 1));
             Close(sandbox, now);
         }
