@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Text.Json.Serialization;
 using Fabric.Actors;
 
 namespace Fabric.FlowRecords;
@@ -11,11 +10,7 @@ public sealed record AttemptBucket(TrafficOutcome? Outcome, OutcomeCount Attempt
 /// <summary>A flow's attempts over time.</summary>
 /// <param name="SocketFailures">The outcomes that were read from sockets. They are separate, because earlier versions can't read their names.</param>
 public sealed record FlowAttempts(
-    TrafficFlow Flow, ImmutableArray<AttemptBucket> Buckets, ImmutableArray<AttemptBucket>? SocketFailures = null, ImmutableArray<TcpBucket>? Tcp = null)
-{
-    [JsonIgnore]
-    public IEnumerable<AttemptBucket> AllBuckets => Buckets.Concat(SocketFailures ?? []);
-}
+    TrafficFlow Flow, ImmutableArray<AttemptBucket> Buckets, ImmutableArray<AttemptBucket>? SocketFailures = null, ImmutableArray<TcpBucket>? Tcp = null);
 
 /// <summary>A flow's TCP statistics in one time bucket.</summary>
 public sealed record TcpBucket(DateTimeOffset First, DateTimeOffset Last, TcpStatistics Statistics);
