@@ -51,7 +51,7 @@ internal static class FlowChangeBenchmark
         host.Register(new Tunnel(), journal);
         host.Register(new FlowRecorder(), journal);
         var fold = new NodeProjection(journal, NodeEvents.Catalog, clock);
-        var reconciler = new Reconciler(bridge, fold, AgentTestOptions.NewFlowPlan(), host, TimeProvider.System, reports);
+        var reconciler = new Reconciler(bridge, fold, AgentTestOptions.NewFlowPlan(), host, new WorkQueues(TimeProvider.System), reports);
         var (flows, recorded) = (0, new TaskCompletionSource());
         fold.Changed += () =>
         {

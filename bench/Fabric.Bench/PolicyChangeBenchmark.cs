@@ -56,7 +56,7 @@ internal static class PolicyChangeBenchmark
         await journal.SaveSnapshotAsync(NodeStateSnapshot.Of(node.State with { Ordering = journal.LastOrdering, Hlc = clock.Next().Hlc }), default);
         var fold = new NodeProjection(journal, NodeEvents.Catalog, clock, AgentFeature.AllCauses);
         await fold.LoadAsync(default);
-        var reconciler = new Reconciler(bridge, fold, AgentTestOptions.NewFlowPlan(), host, TimeProvider.System, reports);
+        var reconciler = new Reconciler(bridge, fold, AgentTestOptions.NewFlowPlan(), host, new WorkQueues(TimeProvider.System), reports);
         var (flows, recorded) = (fold.State.Flows, new TaskCompletionSource());
         fold.Changed += () =>
         {

@@ -1,3 +1,5 @@
+using Fabric.Actors;
+
 namespace Fabric.Kubernetes;
 
 /// <summary>One request to the Kubernetes API failed. The message names the request, and what to do if that is known.</summary>
@@ -25,6 +27,9 @@ public sealed class KubernetesException(
     /// <summary>Whether a retry may succeed without operator action.</summary>
     public bool IsTransient => Fault is ApiFault.Unreachable or ApiFault.Timeout or ApiFault.TooManyRequests or ApiFault.Unavailable
         or ApiFault.Internal;
+
+    /// <summary>The result for a work queue. After a transient failure the whole queue backs off, because other requests would fail too.</summary>
+    public WorkResult ToWorkResult() => WorkResult.Failed(new WorkFailure(Message) { Cause = Reason, RetryAfter = RetryAfter, AffectsAllItems = IsTransient });
 }
 
 /// <summary>

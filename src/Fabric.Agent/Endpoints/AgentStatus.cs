@@ -52,6 +52,8 @@ public sealed record AgentStatus(
     /// <summary>The node's address pools to whose pods a feature can give other addresses when they are full.</summary>
     public ImmutableArray<PersistenceId> ExtensiblePools { get; init; } = [];
 
+    public ImmutableArray<WorkQueueStatus> Queues { get; init; } = [];
+
     /// <summary>The problems that features report in <c>fabric status</c>.</summary>
     public ImmutableArray<string> Conditions { get; private init; } = [];
 

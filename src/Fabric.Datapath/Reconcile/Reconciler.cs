@@ -29,7 +29,7 @@ public sealed class Reconciler
     private readonly MeterReconciler _meters;
     private readonly PathMonitor _paths;
     private readonly ConnectionCleanup _connections;
-    private readonly AsyncSignal _wake = new();
+    private readonly WorkQueue _queue;
     private readonly Dictionary<AttachmentId, CorrelationId> _detachedEarly = [];
     private bool _needsResync = true;
     private bool _wasInSync;
@@ -41,8 +41,10 @@ public sealed class Reconciler
     private long? _disconnectedAt;
     private string _lossReason = "the agent was not connected yet";
 
-    public Reconciler(ISwitch ovs, NodeProjection projection, FlowPlan plan, IEntityHost host, TimeProvider time, IReconcileObserver observer)
+    public Reconciler(ISwitch ovs, NodeProjection projection, FlowPlan plan, IEntityHost host, WorkQueues queues, IReconcileObserver observer)
     {
+        var time = queues.Time;
+        _queue = queues.Create(new("flows") { Applies = "flows", MinBackoff = TimeSpan.FromMilliseconds(50), MaxBackoff = TimeSpan.FromSeconds(4) });
         _switch = ovs;
         _projection = projection;
         _plan = plan;
@@ -99,7 +101,7 @@ public sealed class Reconciler
     /// <summary>The interval between audits, which dump the bridge's flows and check them for drift even if nothing has happened.</summary>
     public TimeSpan AuditInterval { get; init; } = TimeSpan.FromSeconds(30);
 
-    public void Wake() => _wake.Set();
+    public void Wake() => _queue.Add();
 
     /// <summary>Called when the host's end of an attachment exists, so that its port can be added.</summary>
     public void OnLinkAdded(InterfaceName name)
@@ -184,25 +186,23 @@ public sealed class Reconciler
         await using var stopping = cancellationToken.Register(static self => ((Reconciler)self!)._stopping = true, this);
         _stoppingToken = cancellationToken;
         _outageTimeout.Start();
-        var backoff = new Backoff(TimeSpan.FromMilliseconds(50), TimeSpan.FromSeconds(5));
-        while (true)
+        await _queue.RunAsync(TryReconcileAsync, cancellationToken);
+    }
+
+    private async ValueTask<WorkResult> TryReconcileAsync(CancellationToken cancellationToken)
+    {
+        try
         {
-            try
-            {
-                if (_projection.State.Bridge.Configured is { } bridge)
-                {
-                    await ReconcileAsync(bridge, cancellationToken);
-                    backoff.Reset();
-                }
-                await _wake.WaitAsync(cancellationToken);
-            }
-            catch (SwitchException e) when (e.IsTransient || _wasInSync)
-            {
-                _observer.ReconcileFailed(e.Operation, e.Message);
-                Fault = $"{e.Operation}: {e.Message}";
-                OnSwitchLost(e.Message);
-                await Task.Delay(backoff.Next(), _time, cancellationToken);
-            }
+            if (_projection.State.Bridge.Configured is { } bridge)
+                await ReconcileAsync(bridge, cancellationToken);
+            return WorkResult.Done;
+        }
+        catch (SwitchException e) when (e.IsTransient || _wasInSync)
+        {
+            _observer.ReconcileFailed(e.Operation, e.Message);
+            Fault = $"{e.Operation}: {e.Message}";
+            OnSwitchLost(e.Message);
+            return WorkResult.FailedIf(Fault);
         }
     }
 

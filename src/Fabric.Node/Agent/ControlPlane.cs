@@ -60,6 +60,8 @@ internal static class ControlPlane
     /// </remarks>
     public static IServiceCollection AddControlPlane(this IServiceCollection services) => services
         .AddSingleton(typeof(ILogger<>), typeof(Logger<>))
+        .AddSingleton(s => new WorkQueues(s.GetRequiredService<TimeProvider>(), s.GetService<Func<double>>()))
+        .AddSingleton<WorkQueueReport>().AddStatus<WorkQueueReport>().AddSingleton<IMetricSource>(s => s.GetRequiredService<WorkQueueReport>())
         .AddEntities().AddReconcilers().AddCni()
         .AddSingleton<NodeCore>().AddSingleton<Recovery>().AddSingleton<JournalRebuilder>()
         .AddSingleton<PortRecordReader>(s =>
@@ -123,7 +125,7 @@ internal static class ControlPlane
         {
             var options = s.GetRequiredService<NodeOptions>();
             return new Reconciler(s.GetRequiredService<ISwitch>(), s.GetRequiredService<NodeProjection>(), s.GetRequiredService<FlowPlan>(),
-                s.GetRequiredService<IEntityHost>(), s.GetRequiredService<TimeProvider>(), s.GetRequiredService<AgentTelemetry>())
+                s.GetRequiredService<IEntityHost>(), s.GetRequiredService<WorkQueues>(), s.GetRequiredService<AgentTelemetry>())
             {
                 RepairsDrift = options.RepairsDrift,
                 AuditInterval = options.AuditInterval,
