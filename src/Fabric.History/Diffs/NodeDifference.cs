@@ -79,7 +79,7 @@ public sealed class NodeDifference
 
         static ImmutableList<ChangeGroup> GroupsOf(IEnumerable<(CauseEntry? Cause, ChangeEntry Change)> differences) =>
         [
-            .. differences.GroupBy(d => d.Cause?.Ordering).OrderBy(g => g.Key ?? long.MaxValue)
+            .. differences.GroupBy(d => (d.Cause?.Ordering, d.Cause?.Text)).OrderBy(g => g.Key.Ordering ?? long.MaxValue)
                 .Select(g => new ChangeGroup(g.First().Cause, [.. g.Select(d => d.Change)])),
         ];
     }
@@ -96,7 +96,7 @@ public sealed class NodeDifference
                 last ??= e;
             if (!selector.Includes(e.Event))
                 continue;
-            last = e;
+            last = e.Narrow(selector.Subject);
             break;
         }
         if (last is null)

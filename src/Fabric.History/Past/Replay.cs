@@ -51,4 +51,7 @@ public static class Replay
 public sealed record RecordedEvent(EventEnvelope Envelope, IEvent Event)
 {
     public long Ordering => Envelope.Ordering;
+
+    /// <inheritdoc cref="IBatchEvent.Narrow"/>
+    public RecordedEvent Narrow(string subject) => Event is IBatchEvent batch ? this with { Event = batch.Narrow(subject) } : this;
 }

@@ -105,7 +105,7 @@ public sealed class Timelines(NodeHistory history)
             return [];
         var search = new EventSearch(PodEventSearch.Mentioning(pod.Name), events[0].Ordering, Math.Min(next - 1, events[^1].Ordering));
         return (await history.FindAsync(search, cancellationToken))
-            .Where(e => e.Event is IPodEvent change && change.IsAbout($"{pod.Namespace}/{pod.Name}"));
+            .Where(e => e.Event is IPodEvent change && change.IsAbout($"{pod.Namespace}/{pod.Name}")).Select(e => e.Narrow($"{pod.Namespace}/{pod.Name}"));
     }
 
     /// <summary>The OpenFlow bundles that changed the attachment's flows during these events or shortly after.</summary>

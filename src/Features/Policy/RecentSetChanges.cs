@@ -22,7 +22,7 @@ public sealed class RecentSetChanges
     private RecentSetChanges(PolicyState before, PoliciesChanged change)
     {
         _before = before.Sets;
-        _change = change with { Rules = [], Pods = [] };
+        _change = change with { Rules = [], Pods = [], Causes = null };
         _earlier = before.RecentChanges?._steps < MaxSteps ? before.RecentChanges : null;
         _steps = (_earlier?._steps ?? 0) + 1;
     }

@@ -47,6 +47,9 @@ internal sealed class LocalPolicyPods(TimeProvider time, Action<PodInfo> set, Ac
         public PodInfo? Info { get; init; }
     }
 
+    /// <summary>Receives the addresses that a pod's ports have just got.</summary>
+    public Action<IEnumerable<IpAddress>>? OnAddressesAssigned { get; init; }
+
     /// <summary>Pods with a port here whose labels are not known.</summary>
     public IEnumerable<PodRef> PodsWithoutLabels =>
         _pods.Where(p => p.Value is { IsAttached: true } entry && (entry.Summary is null || entry.IsPlaceholder))
@@ -134,8 +137,11 @@ internal sealed class LocalPolicyPods(TimeProvider time, Action<PodInfo> set, Ac
             return;
         }
         _pods[key] = after = after with { Info = BuildPodInfo(after) };
-        if (after.Info is { } info && !info.Equals(before?.Info))
-            set(info);
+        if (after.Info is not { } info || info.Equals(before?.Info))
+            return;
+        set(info);
+        if (info.Precedence.IsAttached)
+            OnAddressesAssigned?.Invoke(before?.Info is { Precedence.IsAttached: true } earlier ? info.Addresses.Except(earlier.Addresses) : info.Addresses);
     }
 
     /// <summary>The pod from the API, with the addresses of its ports.</summary>

@@ -15,7 +15,7 @@ namespace Fabric.Policy.Agent;
 /// <param name="report">Receives each pod that is blocked ("closed") until its policies are known, with a human-readable message.</param>
 internal sealed class PolicyAdmission(
     IKubernetesApi api, LocalPolicyPods localPods, PolicyObjects objects, SliceWriter<PolicyState, PoliciesChanged> journal,
-    Action<string, Action<NodePolicies>> enqueueChange,
+    Action<ChangedObject, Action<NodePolicies>> enqueueChange,
     Action<PodRef, string> report, TimeProvider time, ILogger<PolicyAdmission> log)
 {
     /// <summary>How long an ADD waits to learn which policies select its pod.</summary>
@@ -161,7 +161,7 @@ internal sealed class PolicyAdmission(
         var isNew = !localPods.HasLabels(pod);
         if (isNew)
             localPods.AddPending(pod, null);
-        enqueueChange(UnknownPoliciesReason($"{pod}"), policies =>
+        enqueueChange(new ChangedObject(UnknownPoliciesReason($"{pod}"), Namespace: pod.Namespace, Pod: pod.Name), policies =>
         {
             if (isNew)
                 policies.ClosePod(pod.Namespace, pod.Name);

@@ -5,12 +5,17 @@ using Fabric.Datapath.Reconcile;
 
 namespace Fabric.Policy.Agent;
 
-/// <summary>Replaces <see cref="PolicyFollower"/> when policies are off, and lifts the isolation that a previous agent applied to pods.</summary>
-internal sealed class PolicyCleanup(NodeOptions options, NodeProjection projection, IEntityHost host, TimeProvider time) : IAgentPart
+/// <summary>Removes all pods' policies, for an agent with policies turned off that replaces one that enforced them.</summary>
+internal sealed class PolicyCleanup(NodeOptions options, NodeProjection projection, IEntityHost host, WorkQueues queues) : IAgentPart
 {
-    public async Task RunAsync(CancellationToken cancellationToken)
+    public Task RunAsync(CancellationToken cancellationToken)
     {
-        await PolicyFollower.RemoveAllAsync(options.NodeName, projection, host, time, cancellationToken);
-        await Task.Delay(Timeout.InfiniteTimeSpan, time, cancellationToken);
+        var journal = PolicyFollower.CreateWriter(host, projection, options.NodeName);
+        return queues.Create(new("policies") { MaxBackoff = TimeSpan.FromSeconds(2) }).RunAsync(
+            async _ => WorkResult.FailedIf(await journal.WriteAsync(state => PolicyChangeSplitter.Split(RemoveEverything(state)))), cancellationToken);
     }
+
+    private static PoliciesChanged RemoveEverything(PolicyState state) =>
+        new("--network-policy is off", [], [.. state.Rules.Keys], [], [.. state.Sets.Keys], [], [.. state.Pods.Keys])
+            { HasSynced = state.HasSynced ? false : null };
 }

@@ -26,20 +26,17 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
     /// <summary>The reason of the Event on a pod that is closed (only its own node can reach it) because its policies are unknown.</summary>
     public const string PodClosedReason = "FabricPoliciesUnknown";
 
-    private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
+    private const string SyncReason = "the cluster's policies have been read";
 
-    /// <summary>How long a change waits for the members of its new peer sets (the addresses that selectors match).</summary>
-    private static readonly TimeSpan MembersTimeout = TimeSpan.FromSeconds(1);
+    private const string JournalProblem = "this node's policy rules can't be journalled, so the previous ones stay in effect";
 
-    /// <summary>
-    /// The same timeout when pods are attached but their policies are unknown because the journal was lost. Their previous flows still apply, and the agent
-    /// may first have to watch all pods itself.
-    /// </summary>
-    private static readonly TimeSpan RecoveryMembersTimeout = SharedPeers.FirstResponseTimeout + TimeSpan.FromSeconds(3);
+    private static readonly WorkQueueOptions s_queueOptions = new("policies")
+    {
+        Applies = "network policies", Problem = JournalProblem, MaxBackoff = TimeSpan.FromSeconds(2),
+    };
 
     private readonly KnownPods _knownPods;
     private readonly NodeProjection _projection;
-    private readonly TimeProvider _time;
     private readonly ILogger _log;
     private readonly LoggedDrops _loggedDrops;
     private readonly ReceivedPolicies _policies;
@@ -51,37 +48,21 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
     private readonly SharedPeers _peers;
     private readonly LocalPolicyPods _localPods;
     private readonly PolicyAdmission _admission;
-    private readonly AsyncSignal _wake = new();
-    private readonly ChangeSignal _writeCompleted = new();
-
-    /// <summary>The selectors whose members this node subscribes to.</summary>
-    private ImmutableSortedSet<PeerSelector> _followed = [];
-
-    /// <summary>The most recently added selectors in <see cref="_followed"/>, and when they were added.</summary>
-    private ImmutableSortedSet<PeerSelector> _newest = [];
-
-    private long _followedAt;
-
-    /// <summary>Changes that are in the journal, and whose flows are not confirmed yet.</summary>
-    private readonly Queue<(long Ordering, long Since)> _unconfirmed = [];
+    private readonly PolicyBatchWriter _writer;
+    private readonly WorkQueue _queue;
 
     /// <summary>The node state at the last update of the list of nodes.</summary>
     private NodeState _lastState = NodeState.Initial;
-
-    /// <summary>The applied changes that are not journalled yet.</summary>
-    private ReceivedPolicies.Step? _pendingStep;
-
-    private long _writtenCount;
-    private string? _fault;
 
     /// <param name="projection">Must be loaded.</param>
     /// <param name="peerSource">Asks the leader for the members of peer sets. If null, this agent watches all pods itself.</param>
     /// <param name="jitter">Returns a new number from 0 to 1 on each call.</param>
     internal PolicyFollower(IKubernetesApi api, KnownPods pods, NodeOptions options, NodeProjection projection, IEntityHost host,
-        IPeerSource? peerSource, TimeProvider time, ILoggerFactory loggers, Func<double> jitter)
+        IPeerSource? peerSource, WorkQueues queues, ILoggerFactory loggers, Func<double> jitter)
     {
-        (_knownPods, _projection, _time, _log) = (pods, projection, time, loggers.CreateLogger<PolicyFollower>());
-        var node = options.NodeName;
+        (_knownPods, _projection, _log) = (pods, projection, loggers.CreateLogger<PolicyFollower>());
+        var (node, time) = (options.NodeName, queues.Time);
+        _queue = queues.Create(s_queueOptions, _log);
         _loggedDrops = options.Policy.LoggedDrops;
         _journal = CreateWriter(host, projection, node);
         _faults = new PolicyFaultReporter(api, node, () => IsLeader(), time, loggers.CreateLogger<PolicyFaultReporter>());
@@ -96,14 +77,15 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
             NodeCount = () => projection.State.Tunnels.Count + 1,
             HasPolicies = () => _objects.Definitions.Any(),
         };
-        _policies = new ReceivedPolicies(_peers.Members);
-        _localPods = new LocalPolicyPods(time, SetPod, RemovePod);
+        _policies = new ReceivedPolicies(_peers.Follow, _peers.Members, time);
+        _writer = new PolicyBatchWriter(_policies, _journal, projection, time, elapsed => OnApplied?.Invoke(elapsed));
+        _localPods = new LocalPolicyPods(time, SetPod, RemovePod) { OnAddressesAssigned = _writer.OnAddressesAssigned };
         _admission = new PolicyAdmission(api, _localPods, _objects, _journal, EnqueueChange, (pod, text) => OnPodClosed?.Invoke(pod, text), time,
             loggers.CreateLogger<PolicyAdmission>());
         pods.Changed += summary =>
         {
             _localPods.OnPodUpdated(summary);
-            _wake.Set();
+            _queue.Add();
         };
         pods.Deleted += (ns, name) => _localPods.OnPodRemoved(ns, name);
     }
@@ -125,7 +107,7 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
     /// <summary>The members of peer sets, which this agent also serves to other agents.</summary>
     internal SharedPeers Peers => _peers;
 
-    public AuditedPolicies GetAuditedPolicies() => _policies.GetAuditedPolicies();
+    public AuditedPolicies GetAuditedPolicies() => _policies.Audited;
 
     public PolicyFollowerStatus GetStatus() => new(_faults.All, [.. Conditions()], _peers.IsWatching);
 
@@ -150,64 +132,42 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
         if (_admission.IsForbidden)
             return null;
         await _admission.AdmitAsync(pod, cancellationToken);
-        var wanted = _policies.ReceivedCount;
-        if (_writtenCount >= wanted)
+        if (!_writer.HasBacklog)
             return null;
-        while (true)
-        {
-            var seen = _writeCompleted.Count;
-            _wake.Set();
-            await _writeCompleted.WaitAsync(seen, cancellationToken);
-            if (_writtenCount >= wanted || _fault is not null)
-                return _writtenCount >= wanted ? null : $"the pod's policy rules can't be journalled: {_fault}";
-        }
+        var journalled = _writer.WaitForPodAsync(pod, cancellationToken);
+        _queue.Retry();
+        return await journalled is { } fault ? $"the pod's policy rules can't be journalled: {fault}" : null;
     }
 
     /// <summary>Reports the journal position up to which ports and flows are reconciled.</summary>
     public void OnReconciled(long ordering)
     {
-        while (_unconfirmed.TryPeek(out var change) && change.Ordering <= ordering)
-        {
-            _unconfirmed.Dequeue();
-            OnApplied?.Invoke(_time.GetElapsedTime(change.Since));
-        }
+        if (_writer.OnReconciled(ordering) && _writer.HasBacklog)
+            _queue.Add();
     }
 
     public AgentStatus AddTo(AgentStatus status) => status.WithConditions(Conditions());
 
-    /// <summary>Removes all pods' policies, for an agent with policies turned off that replaces one that enforced them.</summary>
-    /// <param name="projection">Must be loaded.</param>
-    public static async Task RemoveAllAsync(NodeName node, NodeProjection projection, IEntityHost host, TimeProvider time, CancellationToken cancellationToken)
-    {
-        var journal = CreateWriter(host, projection, node);
-        while (await journal.WriteAsync(state => PolicyChangeSplitter.Split(RemoveEverything(state))) is not null)
-            await Task.Delay(RetryAfter, time, cancellationToken);
-
-        static PoliciesChanged RemoveEverything(PolicyState state) =>
-            new("--network-policy is off", [], [.. state.Rules.Keys], [], [.. state.Sets.Keys], [], [.. state.Pods.Keys])
-                { HasSynced = state.HasSynced ? false : null };
-    }
-
     /// <summary>Follows the cluster's policies until cancelled.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
-        _projection.Changed += _wake.Set;
+        _projection.Changed += _queue.Add;
         try
         {
             await TaskGroup.RunAsync(token =>
                 [
-                    _objects.RunAsync(_wake.Set, token), _peers.RunAsync(token), _faults.RunAsync(token), _serviceCidrCheck.RunAsync(token),
-                    _knownPods.CacheChanged.SubscribeAsync(_wake.Set, token), _admission.FetchUnknownPodsAsync(_knownPods, _wake.Set, token),
-                    ReconcileAsync(token),
+                    _objects.RunAsync(_queue.Add, token), _peers.RunAsync(token), _faults.RunAsync(token), _serviceCidrCheck.RunAsync(token),
+                    _knownPods.CacheChanged.SubscribeAsync(_queue.Add, token), _admission.FetchUnknownPodsAsync(_knownPods, _queue.Add, token),
+                    _queue.RunAsync(ReconcileAsync, token),
                 ], cancellationToken);
         }
         finally
         {
-            _projection.Changed -= _wake.Set;
+            _projection.Changed -= _queue.Add;
         }
     }
 
-    private static SliceWriter<PolicyState, PoliciesChanged> CreateWriter(IEntityHost host, NodeProjection projection, NodeName node)
+    internal static SliceWriter<PolicyState, PoliciesChanged> CreateWriter(IEntityHost host, NodeProjection projection, NodeName node)
     {
         var (stream, stored) = (PoliciesChanged.Stream(node), projection.State.Policies);
         return new(host, projection, stream, (e, source, number) => e with { Source = source, SequenceNr = number })
@@ -217,53 +177,19 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
         };
     }
 
-    private async Task ReconcileAsync(CancellationToken cancellationToken)
+    private async ValueTask<WorkResult> ReconcileAsync(CancellationToken cancellationToken)
     {
-        while (true)
+        _admission.Recheck();
+        _localPods.SyncWithPorts(_projection.State);
+        UpdateNodes();
+        // The first sync also waits for the labels of all local pods: without them, it would look as if no policy selected a pod.
+        if (!_admission.HasSynced && _objects.HaveSynced(_journal.State) && _knownPods.All is not null && !_localPods.PodsWithoutLabels.Any())
         {
-            await _wake.WaitAsync(cancellationToken);
+            _admission.MarkSynced();
+            _policies.Enqueue(new ChangedObject(SyncReason), _ => _policies.Causes.CommonReason = SyncReason);
             _admission.Recheck();
-            _localPods.SyncWithPorts(_projection.State);
-            UpdateNodes();
-            // The first sync also waits for the labels of all local pods: without them, it would look as if no policy selected a pod.
-            if (!_admission.HasSynced && _objects.HaveSynced(_journal.State) && _knownPods.All is not null && !_localPods.PodsWithoutLabels.Any())
-            {
-                _admission.MarkSynced();
-                _pendingStep = _policies.ApplyAll("the cluster's policies have been read", _time.GetTimestamp());
-                _admission.Recheck();
-            }
-            if (_admission.HasSynced)
-                await AwaitMembersAsync(cancellationToken);
-            if ((_pendingStep ??= NextStep()) is not { } step)
-                continue;
-            var before = _journal.State;
-            var fault = await _journal.WriteAsync(
-                state => PolicyChangeSplitter.Split(_admission.HasSynced ? _policies.ChangeFrom(state, step) : _admission.ClosedPodsChange(state)));
-            if (fault is not null && _fault is null)
-                _log.LogWarning("this node's policy rules can't be journalled, so the previous ones stay in effect: {Reason}", fault);
-            _fault = fault;
-            if (fault is null)
-                (_pendingStep, _writtenCount) = (null, step.Number);
-            if (fault is null && !ReferenceEquals(before, _journal.State))
-                _unconfirmed.Enqueue((_projection.Journal.LastOrdering, step.ReceivedAt));
-            _writeCompleted.Raise();
-            if (fault is not null)
-                await Task.Delay(RetryAfter, _time, cancellationToken);
-            _wake.Set();
         }
-    }
-
-    /// <summary>Merges the queued changes while journal writes are throttled. Otherwise the queue would grow, and delay new rules.</summary>
-    private ReceivedPolicies.Step? NextStep() =>
-        _policies.QueueLength > 1 && _journal.IsThrottled ? _policies.ApplyAll(_policies.DescribeQueued(), _time.GetTimestamp()) : _policies.ApplyNext();
-
-    /// <summary>A new rule matches no peer until its sets have members, so wait briefly for them.</summary>
-    private async Task AwaitMembersAsync(CancellationToken cancellationToken)
-    {
-        var timeout = !_journal.State.HasSynced && !_projection.State.Ports.IsEmpty ? RecoveryMembersTimeout : MembersTimeout;
-        while (_time.GetElapsedTime(_followedAt) is var waited && waited < timeout
-            && _policies.PendingSelectors.Any(s => _newest.Contains(s) && !_journal.State.Sets.ContainsKey(s.ToString())))
-            await _wake.WaitAsync(timeout - waited, _time, cancellationToken);
+        return await (_admission.HasSynced ? _writer.WriteAsync() : _writer.WriteBeforeSyncAsync(_admission.ClosedPodsChange));
     }
 
     private IEnumerable<string> Conditions()
@@ -276,8 +202,8 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
             yield return $"{closed.Count} pods are closed to traffic until their policies are known: {string.Join(", ", closed.Take(10))}";
         if (_objects.Fault is { } apiFault)
             yield return $"policies can't be updated, so the last known ones stay in effect: {apiFault}";
-        if (_fault is not null)
-            yield return $"this node's policy rules can't be journalled, so the previous ones stay in effect: {_fault}";
+        if (_queue.Failure is { } failure)
+            yield return $"{JournalProblem}: {failure.Message}";
         if (_serviceCidrCheck.Fault is { } cidrFault)
             yield return cidrFault;
         if (ServiceListFault is { } listFault)
@@ -290,7 +216,7 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
         get
         {
             var isKnown = _journal.State.Sets.ContainsKey(ServiceSets.NonPodServices);
-            if (!_followed.Contains(PeerSelector.NonPodServices) || isKnown && !_peers.AreServicesForbidden)
+            if (!_policies.FollowedSelectors.Contains(PeerSelector.NonPodServices) || isKnown && !_peers.AreServicesForbidden)
                 return null;
             return (isKnown
                     ? "the list of Services with endpoints outside the pod network may be stale, "
@@ -307,11 +233,11 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
         _faults.OnPolicyChanged(policy, summary);
         if (summary is null)
         {
-            EnqueueChange($"{policy} was deleted", policies => policies.Remove(policy));
+            EnqueueChange(new($"{policy} was deleted", policy), policies => policies.Remove(policy));
             return;
         }
         var definition = summary.Definition with { LogsDrops = LogsDrops(summary.Definition.LogsDrops) };
-        EnqueueChange($"{policy} changed", policies => policies.Set(definition));
+        EnqueueChange(new($"{policy} changed", policy), policies => policies.Set(definition));
     }
 
     private bool LogsDrops(bool isAnnotated) => _loggedDrops == LoggedDrops.All || _loggedDrops == LoggedDrops.Annotated && isAnnotated;
@@ -324,32 +250,33 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
         _peers.SetNamespace(ns, labels);
         _admission.SetNamespace(ns, labels);
         if (labels is null)
-            EnqueueChange($"Namespace {ns} was deleted", policies => policies.RemoveNamespace(ns));
+            EnqueueChange(new($"Namespace {ns} was deleted", Namespace: ns), policies => policies.RemoveNamespace(ns));
         else
-            EnqueueChange($"Namespace {ns} changed", policies => policies.SetNamespace(ns, labels, LogsDrops(summary!.LogsDrops), summary.IsAudited));
+            EnqueueChange(new($"Namespace {ns} changed", Namespace: ns),
+                policies => policies.SetNamespace(ns, labels, LogsDrops(summary!.LogsDrops), summary.IsAudited));
     }
 
     private void OnChanged(string attachment, NetworkName? network) =>
-        EnqueueChange($"NetworkAttachmentDefinition {attachment} changed", policies => policies.SetAttachmentNetwork(attachment, network));
+        EnqueueChange(new($"NetworkAttachmentDefinition {attachment} changed"), policies => policies.SetAttachmentNetwork(attachment, network));
 
     private void OnChanged(PeerSelector selector, string? reason)
     {
         if (_peers.Members(selector) is { } members)
-            _policies.Enqueue(reason, _time.GetTimestamp(), selector, members);
-        UpdateFollowedSelectors();
+            _policies.Enqueue(selector, members, reason);
+        _queue.Add();
     }
 
     private void SetPod(PodInfo pod)
     {
         _peers.SetLocalPod(pod);
-        EnqueueChange($"Pod {pod.Namespace}/{pod.Name} changed", policies => policies.SetPod(pod));
+        EnqueueChange(new($"Pod {pod.Namespace}/{pod.Name} changed", Namespace: pod.Namespace, Pod: pod.Name), policies => policies.SetPod(pod));
     }
 
     private void RemovePod(string ns, string name)
     {
         _admission.RemovePod(ns, name);
         _peers.RemoveLocalPod(ns, name);
-        EnqueueChange($"Pod {ns}/{name} is gone", policies => policies.RemovePod(ns, name));
+        EnqueueChange(new($"Pod {ns}/{name} is gone", Namespace: ns, Pod: name), policies => policies.RemovePod(ns, name));
     }
 
     /// <summary>Reads the nodes from the tunnels, because every other node has one.</summary>
@@ -362,32 +289,13 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
         if (PeerNodes.DescribeChange(before, now) is not { } reason)
             return;
         var nodes = PeerNodes.Of(now);
-        EnqueueChange(reason, policies => policies.SetNodes(nodes));
+        EnqueueChange(new(reason), policies => policies.SetNodes(nodes));
     }
 
     /// <summary>Queues a change that may affect the policies on this node.</summary>
-    private void EnqueueChange(string reason, Action<NodePolicies> change)
+    private void EnqueueChange(ChangedObject cause, Action<NodePolicies> change)
     {
-        _policies.Enqueue(reason, _time.GetTimestamp(), change);
-        UpdateFollowedSelectors();
-    }
-
-    private void UpdateFollowedSelectors()
-    {
-        // A loop, because the initial members of a list of Services add further selectors, one for each Service's endpoints.
-        while (!ReferenceEquals(_followed, _policies.FollowedSelectors))
-        {
-            var @new = _policies.FollowedSelectors.Except(_followed);
-            _followed = _policies.FollowedSelectors;
-            if (!@new.IsEmpty)
-                (_newest, _followedAt) = (_time.GetElapsedTime(_followedAt) < MembersTimeout ? _newest.Union(@new) : @new, _time.GetTimestamp());
-            _peers.Follow(_followed);
-            foreach (var selector in @new)
-            {
-                if (_peers.Members(selector) is { } members)
-                    _policies.SetInitialMembers(selector, members);
-            }
-        }
-        _wake.Set();
+        _policies.Enqueue(cause, change);
+        _queue.Add();
     }
 }

@@ -24,7 +24,7 @@ internal static class PolicyParts
             var (reconciler, metrics) = (s.GetRequiredService<Reconciler>(), s.GetService<NodeMetrics>());
             var peerSource = s.GetService<AgentRemoting>() is { } remoting ? new RemotePeers(remoting, () => cluster.Leader) : null;
             var policies = new PolicyFollower(s.GetRequiredService<IKubernetesApi>(), kubernetes.Pods, s.GetRequiredService<NodeOptions>(),
-                s.GetRequiredService<NodeProjection>(), s.GetRequiredService<IEntityHost>(), peerSource, s.GetRequiredService<TimeProvider>(),
+                s.GetRequiredService<NodeProjection>(), s.GetRequiredService<IEntityHost>(), peerSource, s.GetRequiredService<WorkQueues>(),
                 s.GetRequiredService<ILoggerFactory>(), s.GetRequiredService<Func<double>>())
             {
                 OnPodClosed = (pod, message) => kubernetes.Report(pod, PolicyFollower.PodClosedReason, message),

@@ -18,7 +18,7 @@ public sealed record PoliciesChanged(
     [property: Redact(Sensitive.Selector)] ImmutableArray<string> RemovedSets,
     ImmutableArray<PodPolicies> Pods,
     [property: Redact(Sensitive.PodKey), JsonPropertyName("freedPods")] ImmutableArray<string> RemovedPods)
-    : FeatureEvent, IInterningEvent, IPodEvent
+    : FeatureEvent, IInterningEvent, IPodEvent, IBatchEvent
 {
     /// <summary>
     /// True once all of the cluster's policies have been read, which means that a pod that appears in no event is not selected by any policy. False when
@@ -32,6 +32,10 @@ public sealed record PoliciesChanged(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     [JsonPropertyName("anyExist")]
     public bool? ClusterHasPolicies { get; init; }
+
+    /// <summary>What each object changed, if there are several; else null. <see cref="Reason"/> then names the first few. Earlier releases ignore it.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public ImmutableArray<PolicyChangeCause>? Causes { get; init; }
 
     /// <summary>The kind of these events' sources.</summary>
     public const string StreamKind = "policies";
@@ -61,14 +65,32 @@ public sealed record PoliciesChanged(
         }
     }
 
+    /// <param name="causes">At least one.</param>
+    public PoliciesChanged WithCauses(ImmutableArray<PolicyChangeCause> causes) =>
+        this with { Reason = BatchReason.Of([.. causes.Select(cause => cause.Reason)]), Causes = causes.Length > 1 ? causes : null };
+
+    public IEvent Narrow(string subject) => Narrow(cause => cause.IsAbout(subject)) ?? this;
+
+    /// <summary>The part of the event that some of its causes led to, for display; null if it lists no such cause.</summary>
+    public PoliciesChanged? Narrow(Func<PolicyChangeCause, bool> isWanted)
+    {
+        if (Causes?.RemoveAll(cause => !isWanted(cause)) is not { IsEmpty: false } causes)
+            return null;
+        var (rules, pods) = (causes.SelectMany(cause => cause.Rules).ToHashSet(), causes.SelectMany(cause => cause.Pods).ToHashSet(StringComparer.Ordinal));
+        var sets = causes.SelectMany(cause => cause.Sets).ToLookup(set => set.Added.IsEmpty && set.Removed.IsEmpty);
+        var wholeSets = sets[true].Select(set => set.Set).ToHashSet(StringComparer.Ordinal);
+        return WithCauses(causes) with
+        {
+            Rules = Rules.RemoveAll(rule => !rules.Contains(rule.Id)), RemovedRules = RemovedRules.RemoveAll(id => !rules.Contains(id)),
+            Pods = Pods.RemoveAll(pod => !pods.Contains(pod.Key)), RemovedPods = RemovedPods.RemoveAll(key => !pods.Contains(key)),
+            Sets = [.. Sets.Where(set => wholeSets.Contains(set.Set)), .. sets[false]], RemovedSets = RemovedSets.RemoveAll(set => !wholeSets.Contains(set)),
+        };
+    }
+
     /// <summary>Whether something has changed for the pod on any network.</summary>
     public bool IsAbout(string pod) =>
         Pods.Any(p => $"{p.Namespace}/{p.Name}" == pod) || RemovedPods.Any(p => p == pod || p.StartsWith($"{pod}@", StringComparison.Ordinal));
 }
-
-/// <summary>A change of a set of addresses that rules name.</summary>
-/// <param name="Set">The set's name, which describes its members: <c>pods app=web in namespace shop</c>, <c>10.0.0.0/8 except 10.1.0.0/16</c>.</param>
-public sealed record PeerSetChanged([property: Redact(Sensitive.Selector)] string Set, ImmutableArray<PolicyPeer> Added, ImmutableArray<PolicyPeer> Removed);
 
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,

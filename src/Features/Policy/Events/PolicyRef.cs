@@ -8,7 +8,10 @@ namespace Fabric.Policy;
 public sealed record PolicyRef([property: Redact(Sensitive.Identifier)] string Kind, [property: Redact(Sensitive.Namespace)] string? Namespace, string Name)
     : IComparable<PolicyRef>
 {
-    public int CompareTo(PolicyRef? other) => string.CompareOrdinal(ToString(), other?.ToString());
+    /// <summary>The order of <see cref="ToString"/>. Most comparisons are within one namespace, and need no text to be built.</summary>
+    public int CompareTo(PolicyRef? other) => other is not null && Kind == other.Kind && Namespace == other.Namespace
+        ? string.CompareOrdinal(Name, other.Name)
+        : string.CompareOrdinal(ToString(), other?.ToString());
 
     /// <summary>Whether a name refers to this policy: <c>shop/db</c>, <c>NetworkPolicy/shop/db</c> or <c>NetworkPolicy shop/db</c>.</summary>
     public bool MatchesName(string name)

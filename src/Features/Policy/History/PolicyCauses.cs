@@ -1,5 +1,6 @@
 using Fabric.Entities;
 using Fabric.History;
+using Fabric.Messages;
 
 namespace Fabric.Policy;
 
@@ -25,8 +26,12 @@ internal sealed class PolicyCauses(NodeHistory history)
             {
                 if (e.Event is not PoliciesChanged change || !IsRelevant(change))
                     continue;
-                if (verdict.IsAllowed || !await WasDeniedBeforeAsync(e, verdict, cancellationToken))
-                    return await new CauseFinder(history).ExplainEventAsync(e, cancellationToken);
+                var earlier = verdict.IsAllowed ? null : await EvaluateBeforeAsync(e, verdict, cancellationToken);
+                if (earlier is null || !HaveSameReason(earlier, verdict))
+                {
+                    var narrowed = change.Narrow(cause => Explains(cause, earlier, verdict, peer)) ?? change.Narrow(verdict.Pod.Key);
+                    return await new CauseFinder(history).ExplainEventAsync(e with { Event = narrowed }, cancellationToken);
+                }
                 if (++checks == MaxChecks)
                 {
                     return CauseChain.Empty with
@@ -46,8 +51,31 @@ internal sealed class PolicyCauses(NodeHistory history)
         bool IsEndpointSet(string set) => verdict.Service is { } service && ServiceSets.ServiceOf(set)?.Block.Contains(service.Target) == true;
     }
 
+    /// <summary>Whether one of a batch's objects has a part in the verdict's change.</summary>
+    private static bool Explains(PolicyChangeCause cause, PolicyVerdict? earlier, PolicyVerdict verdict, IpAddress peer)
+    {
+        PolicyRule[] deciding = [.. new[] { earlier?.Rule, verdict.Rule }.OfType<PolicyRule>()];
+        var isAboutPod = cause.Pods.Contains(verdict.Pod.Key);
+        if (cause.Policy is { } policy)
+        {
+            var hasIsolated = verdict.Outcome == PolicyOutcome.NoRule && (earlier?.IsolatingPolicies ?? []).IsEmpty && earlier?.Rule is null;
+            return deciding.Any(rule => rule.Policy == policy && (isAboutPod || cause.Rules.Contains(rule.Id)))
+                || hasIsolated && isAboutPod && verdict.IsolatingPolicies.Contains(policy);
+        }
+        return isAboutPod || cause.Sets.Any(set => set.Added.Concat(set.Removed).Any(member => member.Block.Contains(peer))
+            && (ServiceSets.IsServiceSet(set.Set) || deciding.Any(rule => rule.Peers?.Contains(set.Set) == true)));
+    }
+
     /// <summary>Whether the connection was blocked for the same reason before an event, in which case the event changed something unrelated.</summary>
-    private async Task<bool> WasDeniedBeforeAsync(RecordedEvent e, PolicyVerdict verdict, CancellationToken cancellationToken)
+    private static bool HaveSameReason(PolicyVerdict earlier, PolicyVerdict verdict) => earlier.Outcome == verdict.Outcome && verdict.Outcome switch
+    {
+        PolicyOutcome.Denied => $"{earlier.Rule}" == $"{verdict.Rule}",
+        PolicyOutcome.NoRule => verdict.IsolatingPolicies.IsEmpty || verdict.IsolatingPolicies.Any(earlier.IsolatingPolicies.Contains),
+        _ => true,
+    };
+
+    /// <returns>Null if no policy selected the pod before the event, or the journal does not reach back that far.</returns>
+    private async Task<PolicyVerdict?> EvaluateBeforeAsync(RecordedEvent e, PolicyVerdict verdict, CancellationToken cancellationToken)
     {
         NodeState before;
         try
@@ -56,18 +84,11 @@ internal sealed class PolicyCauses(NodeHistory history)
         }
         catch (HistoryException)
         {
-            // The journal does not reach back that far.
-            return false;
+            return null;
         }
-        if (before.Policies.Pods.GetValueOrDefault(verdict.Pod.Key) is not { } pod)
-            return false;
-        var earlier = new ServiceEvaluator(new PolicyEvaluator(before.Policies), before.Bridge.Configured)
-            .Evaluate(pod, verdict.Direction, verdict.Service ?? verdict.Connection);
-        return earlier.Outcome == verdict.Outcome && verdict.Outcome switch
-        {
-            PolicyOutcome.Denied => $"{earlier.Rule}" == $"{verdict.Rule}",
-            PolicyOutcome.NoRule => verdict.IsolatingPolicies.IsEmpty || verdict.IsolatingPolicies.Any(earlier.IsolatingPolicies.Contains),
-            _ => true,
-        };
+        return before.Policies.Pods.GetValueOrDefault(verdict.Pod.Key) is { } pod
+            ? new ServiceEvaluator(new PolicyEvaluator(before.Policies), before.Bridge.Configured)
+                .Evaluate(pod, verdict.Direction, verdict.Service ?? verdict.Connection)
+            : null;
     }
 }

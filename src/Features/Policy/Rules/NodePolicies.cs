@@ -7,7 +7,8 @@ namespace Fabric.Policy;
 /// <summary>The cluster's policies as one node applies them to its pods. Not thread-safe. It reads no clock and does no I/O.</summary>
 /// <remarks>
 /// Set all policies, all namespaces and the node's pods before the first <see cref="ChangeFrom"/>, which would remove the policies of unknown pods. The
-/// members of the <see cref="FollowedSelectors"/> sets may arrive later. Until then, the members in the journal stay in effect.
+/// members of the <see cref="FollowedSelectors"/> sets may arrive later. Until then, the members in the journal stay in effect. A change only
+/// marks the pods that it affects. Their rules are computed when a result is read, so a thousand changes cost little more than one.
 /// </remarks>
 public sealed class NodePolicies
 {
@@ -21,6 +22,8 @@ public sealed class NodePolicies
     private readonly PolicyPods _pods = new();
     private readonly UsedRules _rules = new();
     private readonly UsedServices _services;
+    private readonly HashSet<PolicyPods.Entry> _outdatedPods = [];
+    private readonly List<PolicyPods.Entry> _removedPods = [];
 
     public NodePolicies() => _services = new UsedServices(_rules.Sets);
 
@@ -30,10 +33,10 @@ public sealed class NodePolicies
     /// <summary>
     /// The peer address sets that the rules of this node's pods name, except IP blocks, which need no lookup. Also includes the required Service sets.
     /// </summary>
-    public ImmutableSortedSet<PeerSelector> FollowedSelectors => _rules.Sets.FollowedSelectors;
+    public ImmutableSortedSet<PeerSelector> FollowedSelectors => UpToDateRules().Sets.FollowedSelectors;
 
     /// <summary>The followed sets whose members have not arrived yet. They match no peer, unless the journal has members for them.</summary>
-    public ImmutableArray<PeerSelector> PendingSelectors => [.. _rules.Sets.PendingSelectors];
+    public ImmutableArray<PeerSelector> PendingSelectors => [.. UpToDateRules().Sets.PendingSelectors];
 
     /// <summary>Adds or replaces a policy.</summary>
     public void Set(PolicyDefinition policy)
@@ -61,7 +64,7 @@ public sealed class NodePolicies
         if (isSame && old.SequenceEqual(@new))
             return;
         foreach (var pod in _pods.InScope(name))
-            Recompute(pod);
+            _outdatedPods.Add(pod);
     }
 
     public void RemoveNamespace(string name)
@@ -71,7 +74,7 @@ public sealed class NodePolicies
         if (!_namespaces.Remove(name))
             return;
         foreach (var pod in _pods.InScope(name))
-            Recompute(pod);
+            _outdatedPods.Add(pod);
     }
 
     /// <summary>Sets a pod of this node, which need not have an address yet.</summary>
@@ -81,13 +84,15 @@ public sealed class NodePolicies
         if (pod.Equals(entry.Pod))
             return;
         entry.Pod = pod;
-        Recompute(entry);
+        _outdatedPods.Add(entry);
     }
 
     public void RemovePod(string ns, string name)
     {
-        if (_pods.Remove(ns, name) is { } pod)
-            Replace(pod, []);
+        if (_pods.Remove(ns, name) is not { } pod)
+            return;
+        _outdatedPods.Remove(pod);
+        _removedPods.Add(pod);
     }
 
     /// <summary>Blocks the ingress and egress traffic of a pod whose labels are not known, until <see cref="SetPod"/>.</summary>
@@ -95,7 +100,7 @@ public sealed class NodePolicies
     {
         var entry = _pods.GetOrAdd(ns, name);
         entry.Pod = null;
-        Recompute(entry);
+        _outdatedPods.Add(entry);
     }
 
     /// <summary>Sets the members of a <see cref="FollowedSelectors"/> set. Members of other sets are ignored.</summary>
@@ -128,14 +133,14 @@ public sealed class NodePolicies
             Replace(policy.Definition);
         // A pod with this attachment is affected even by policies for other attachments, because IsAttachedTo compares their networks.
         foreach (var pod in _pods.InScope(PodScope.All).Where(pod => pod.Pod?.Networks.ContainsKey(attachment) == true))
-            Recompute(pod);
+            _outdatedPods.Add(pod);
     }
 
     /// <summary>The change to journal in order to bring the node state up to date; empty if it already is.</summary>
     /// <param name="reason">The object change that caused it, as a sentence.</param>
     public PoliciesChanged ChangeFrom(PolicyState state, string reason)
     {
-        var (rules, removedRules) = _rules.ChangeFrom(state.Rules, DomainLabelKey, out var haveIdsChanged);
+        var (rules, removedRules) = UpToDateRules().ChangeFrom(state.Rules, DomainLabelKey, out var haveIdsChanged);
         var (sets, removedSets) = _rules.Sets.ChangeFrom(state.Sets);
         var (pods, removedPods) = _pods.ChangeFrom(state.Pods, haveIdsChanged);
         return new PoliciesChanged(reason, rules, removedRules, sets, removedSets, pods, removedPods);
@@ -155,7 +160,7 @@ public sealed class NodePolicies
         Replace(old, _policies[policy.Ref] = new NodePolicy(policy, _attachments));
     }
 
-    /// <summary>Recomputes the policies of the pods that either version selects.</summary>
+    /// <summary>Marks the pods that either version selects.</summary>
     private void Replace(NodePolicy? old, NodePolicy? @new)
     {
         _services.Replace(old?.Definition, @new?.Definition);
@@ -167,8 +172,8 @@ public sealed class NodePolicies
             _bySubject.Add(after, @new);
         foreach (var pod in _pods.InScope(old?.Definition.Subject).Union(_pods.InScope(@new?.Definition.Subject)))
         {
-            if (IsSubject(old, pod) || IsSubject(@new, pod))
-                Recompute(pod);
+            if (!_outdatedPods.Contains(pod) && (IsSubject(old, pod) || IsSubject(@new, pod)))
+                _outdatedPods.Add(pod);
         }
     }
 
@@ -177,7 +182,15 @@ public sealed class NodePolicies
 
     private ImmutableSortedDictionary<string, string> LabelsOf(string ns) => _namespaces.GetValueOrDefault(ns) ?? NamespaceLabels.Of(ns);
 
-    private void Recompute(PolicyPods.Entry pod) => Replace(pod, pod.Pod is null ? ClosedRules(pod) : pod.Pod.IsHostNetwork ? [] : MatchingRules(pod, pod.Pod));
+    private UsedRules UpToDateRules()
+    {
+        foreach (var pod in _outdatedPods)
+            Replace(pod, pod.Pod is null ? ClosedRules(pod) : pod.Pod.IsHostNetwork ? [] : MatchingRules(pod, pod.Pod));
+        _removedPods.ForEach(pod => Replace(pod, []));
+        _outdatedPods.Clear();
+        _removedPods.Clear();
+        return _rules;
+    }
 
     /// <summary>A pod with unknown labels is also blocked on each virtual network for which its namespace has policies.</summary>
     private IEnumerable<PodRules> ClosedRules(PolicyPods.Entry pod) =>

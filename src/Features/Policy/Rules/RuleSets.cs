@@ -77,7 +77,7 @@ internal sealed class RuleSets
             var old = journalled.GetValueOrDefault(name);
             if (old is not null && ReferenceEquals(old, set.SyncedMembers))
                 continue;
-            var change = Difference(name, old ?? [], set.Members);
+            var change = PeerSetChanged.Between(name, old ?? [], set.Members);
             if (old is null || !change.Added.IsEmpty || !change.Removed.IsEmpty)
                 changed.Add(change);
             else
@@ -116,28 +116,6 @@ internal sealed class RuleSets
     {
         _syncedState = null;
         return --_sets[name].RefCount == 0;
-    }
-
-    private static PeerSetChanged Difference(string name, ImmutableSortedSet<PolicyPeer> old, ImmutableSortedSet<PolicyPeer> @new)
-    {
-        var added = ImmutableArray.CreateBuilder<PolicyPeer>();
-        var removed = ImmutableArray.CreateBuilder<PolicyPeer>();
-        using var before = old.GetEnumerator();
-        using var after = @new.GetEnumerator();
-        var (hasBefore, hasAfter) = (before.MoveNext(), after.MoveNext());
-        while (hasBefore || hasAfter)
-        {
-            var order = !hasBefore ? 1 : !hasAfter ? -1 : before.Current.CompareTo(after.Current);
-            if (order < 0)
-                removed.Add(before.Current);
-            if (order > 0)
-                added.Add(after.Current);
-            if (order <= 0)
-                hasBefore = before.MoveNext();
-            if (order >= 0)
-                hasAfter = after.MoveNext();
-        }
-        return new PeerSetChanged(name, added.ToImmutable(), removed.ToImmutable());
     }
 
     /// <param name="selector">Null: a block of addresses.</param>

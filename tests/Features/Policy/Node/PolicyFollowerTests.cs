@@ -60,11 +60,12 @@ public sealed class PolicyFollowerTests
         node.PutPod("db-0", "app: db");
         node.PutPolicy("db", Web);
         await node.SettleAsync();
-        for (var round = 0; round < RepeatLimiter.MaxRepeats; round++)
+        for (var round = 0; round < RepeatLimiter.MaxRepeats + 50; round++)
         {
-            foreach (var pod in (int[])[0, 1])
-                node.PutPod($"web-{pod}", round % 2 == 0 ? "app: web" : "app: other", $"10.244.2.{3 + pod}", "node-b");
+            node.PutPod("web-0", round % 2 == 0 ? "app: web" : "app: other", "10.244.2.3", "node-b");
             await node.PassAsync(TimeSpan.FromMilliseconds(2));
+            node.Follower.OnReconciled(node.Fold.State.Ordering);
+            await node.PassAsync(TimeSpan.FromMilliseconds(20));
         }
         Assert.Single(node.Fold.RepeatLimiter.LoopingStreams);
 
@@ -291,32 +292,6 @@ public sealed class PolicyFollowerTests
         await node.AddAsync(node.PodRef("web-0"), "10.244.1.9");
         await node.UntilAsync(s => s.Sets.Values.Single().Count == 1);
         Assert.Equal("10.244.1.9/32", node.State.Sets.Values.Single().Single().ToString());
-    });
-
-    [Fact]
-    public void Of_changes_that_come_together_each_has_its_own_object() => PolicyNode.Run(async node =>
-    {
-        node.PutPod("db-0", "app: db");
-        node.PutPod("web-0", "app: web");
-        await node.SettleAsync();
-        var before = node.Changes.Count;
-        // One kubectl apply, while others work too.
-        node.Apply("""
-            apiVersion: networking.k8s.io/v1
-            kind: NetworkPolicy
-            metadata: {name: aside, namespace: default}
-            spec: {podSelector: {matchLabels: {app: web}}, ingress: [{from: [{podSelector: {matchLabels: {app: job}}}]}]}
-            """);
-        node.PutNamespace("shop", "\"team\": \"a\"");
-        node.PutPolicy("db", Web);
-        node.PutPod("job-0", "app: job", "10.244.2.7", "node-b");
-        await node.SettleAsync();
-
-        Assert.Equal("NetworkPolicy default/aside changed", BecauseOf("web-0"));
-        Assert.Equal("NetworkPolicy default/db changed", BecauseOf("db-0"));
-        Assert.DoesNotContain(node.Changes.Skip(before), c => c.Reason.Contains("more", StringComparison.Ordinal));
-
-        string BecauseOf(string pod) => Assert.Single(node.Changes.Skip(before), c => c.Pods.Any(p => p.Name == pod)).Reason;
     });
 
     [Fact]

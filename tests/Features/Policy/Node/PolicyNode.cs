@@ -34,6 +34,8 @@ internal sealed class PolicyNode(SimulatedTime time) : IEntityHost
 
     public ObservedApi Api { get; } = new(time);
 
+    public WorkQueues Queues { get; } = new(time);
+
     public PolicyFollower Follower { get; private set; } = null!;
 
     public NodeProjection Fold { get; private set; } = null!;
@@ -75,7 +77,7 @@ internal sealed class PolicyNode(SimulatedTime time) : IEntityHost
         Fold = new NodeProjection(_journal, NodeEvents.Catalog, new HlcClock(time, default));
         await Fold.LoadAsync(default);
         var pods = new KnownPods(Api.Api, Name, time, Api.Log<KnownPods>(), () => 0);
-        Follower = new PolicyFollower(Api.Api, pods, SampleOptions.Parameters(Name.Value).Options, Fold, this, Others, time, Api.Loggers, () => 0)
+        Follower = new PolicyFollower(Api.Api, pods, SampleOptions.Parameters(Name.Value).Options, Fold, this, Others, Queues, Api.Loggers, () => 0)
         {
             OnPodClosed = (pod, _) => Closed.Add($"{pod}"),
             IsLeader = () => IsSingleton,

@@ -11,17 +11,6 @@ namespace Fabric.Node.Tests.Policies;
 public sealed class ReceivedPoliciesTests
 {
     [Fact]
-    public void Merged_changes_name_a_single_edit_before_the_objects_that_flap()
-    {
-        var policies = new ReceivedPolicies(_ => null);
-        for (var i = 0; i < 18; i++)
-            policies.Enqueue($"Pod shop/p{i % 9} changed", 0, _ => { });
-        policies.Enqueue("NetworkPolicy shop/db changed", 0, _ => { });
-
-        Assert.Matches("^NetworkPolicy shop/db changed(; Pod shop/p. changed){7}; and 2 more$", policies.DescribeQueued());
-    }
-
-    [Fact]
     public void A_new_domain_label_is_unpredictable_and_a_restart_keeps_a_journalled_one()
     {
         var none = ImmutableSortedDictionary<string, string>.Empty;
@@ -35,10 +24,11 @@ public sealed class ReceivedPoliciesTests
 
         PolicyState StartAgent(PolicyState journalled)
         {
-            var policies = new ReceivedPolicies(_ => null);
-            policies.Enqueue(null, 0, node => node.SetPod(new PodInfo("shop", "web", none, [], [])));
-            policies.Enqueue(null, 0, node => node.Set(policy));
-            return journalled.Apply(1, policies.ChangeFrom(journalled, policies.ApplyAll("a test", 0)));
+            var policies = new ReceivedPolicies(_ => { }, _ => null, TimeProvider.System);
+            policies.Enqueue(new ChangedObject("a pod"), node => node.SetPod(new PodInfo("shop", "web", none, [], [])));
+            policies.Enqueue(new ChangedObject("a policy"), node => node.Set(policy));
+            policies.ApplyQueued();
+            return journalled.Apply(1, policies.ChangeFrom(journalled));
         }
     }
 }

@@ -50,14 +50,8 @@ internal sealed class RuleRounds
                 .. pod.Rules.Select(r => r.Rule).Distinct().Order().Select(id => state.Rules.GetValueOrDefault(id))
                     .OfType<PolicyRule>().Where(r => r is { Tier: PolicyTier.NetworkPolicy, MatchesAll: false, Domain: null }),
             ];
-            for (var second = 1; second < rules.Length; second++)
-            {
-                for (var first = 0; first < second; first++)
-                {
-                    if (rules[first].Direction == rules[second].Direction && HaveCommonPort(rules[first], rules[second]))
-                        pairs.Add((rules[first].Id, rules[second].Id));
-                }
-            }
+            foreach (var sameDirection in rules.GroupBy(r => r.Direction))
+                pairs.UnionWith(PairsWithCommonPort([.. sameDirection]));
         }
         _shadowed =
         [
@@ -77,8 +71,26 @@ internal sealed class RuleRounds
         && (first.Ports is not { } ports || second.Ports is { } otherPorts
             && otherPorts.All(port => ports.Any(p => p.Protocol == port.Protocol && p.First <= port.First && port.Last <= p.Last)));
 
-    private static bool HaveCommonPort(PolicyRule first, PolicyRule second) => first.Ports is not { } ports || second.Ports is not { } others
-        || ports.Any(one => others.Any(other => one.Protocol == other.Protocol && one.First <= other.Last && other.First <= one.Last));
+    /// <summary>Sweeps over the sorted port ranges, so rules with ports of their own are never compared. A pair may be returned several times.</summary>
+    private static IEnumerable<(uint First, uint Second)> PairsWithCommonPort(PolicyRule[] rules)
+    {
+        foreach (var anyPort in rules.Where(rule => rule.Ports is null))
+        {
+            foreach (var other in rules.Where(other => other.Id != anyPort.Id))
+                yield return Pair(anyPort.Id, other.Id);
+        }
+        var ranges = rules.SelectMany(rule => (rule.Ports ?? []).Select(range => (range.Protocol, range.First, range.Last, Rule: rule.Id))).Order().ToArray();
+        for (var i = 0; i < ranges.Length; i++)
+        {
+            for (var later = i + 1; later < ranges.Length && ranges[later].Protocol == ranges[i].Protocol && ranges[later].First <= ranges[i].Last; later++)
+            {
+                if (ranges[later].Rule != ranges[i].Rule)
+                    yield return Pair(ranges[i].Rule, ranges[later].Rule);
+            }
+        }
+
+        static (uint, uint) Pair(uint one, uint other) => (Math.Min(one, other), Math.Max(one, other));
+    }
 
     private bool HaveCommonPeer(PolicyRule first, PolicyRule second) => first.Peers is { } peers
         ? peers.Any(one => second.Peers is { } others ? others.Any(other => _sets.Overlaps(one, other)) : _sets.Overlaps(one, one))

@@ -80,6 +80,7 @@ internal sealed class SharedFlows(DropCopies copies)
 
     private sealed class SharedFlow(DropCopies copies)
     {
+        /// <summary>Sorted by rule, because a pod's flow has a part for each of its rules, which may be thousands.</summary>
         private readonly List<(PolicyFlowPart Part, int Sources)> _parts = new(1);
         private PlannedFlow? _cached;
 
@@ -90,13 +91,13 @@ internal sealed class SharedFlows(DropCopies copies)
         /// <returns>Whether the part is new.</returns>
         public bool Add(PolicyFlowPart part)
         {
-            var at = _parts.FindIndex(p => p.Part == part);
+            var at = IndexOf(part);
             if (at >= 0)
             {
                 _parts[at] = (part, _parts[at].Sources + 1);
                 return false;
             }
-            _parts.Add((part, 1));
+            _parts.Insert(~at, (part, 1));
             _cached = null;
             return true;
         }
@@ -104,7 +105,7 @@ internal sealed class SharedFlows(DropCopies copies)
         /// <returns>Whether the last reference to the part was removed.</returns>
         public bool Remove(PolicyFlowPart part)
         {
-            var at = _parts.FindIndex(p => p.Part == part);
+            var at = IndexOf(part);
             if (_parts[at].Sources > 1)
             {
                 _parts[at] = (part, _parts[at].Sources - 1);
@@ -122,10 +123,27 @@ internal sealed class SharedFlows(DropCopies copies)
             Cookie = cookie, Table = key.Table, Priority = key.Priority, Match = key.Match, Actions = Actions(usesDeniedTable),
         });
 
+        /// <returns>If the part is missing, the complement of the position after the last part of its rule.</returns>
+        private int IndexOf(PolicyFlowPart part)
+        {
+            var (at, end) = (0, _parts.Count);
+            while (at < end)
+            {
+                var middle = (at + end) / 2;
+                (at, end) = _parts[middle].Part.Rule < part.Rule ? (middle + 1, end) : (at, middle);
+            }
+            for (; at < _parts.Count && _parts[at].Part.Rule == part.Rule; at++)
+            {
+                if (_parts[at].Part == part)
+                    return at;
+            }
+            return ~at;
+        }
+
         /// <summary>All conjunctions, or else the actions of the first rule. Rules that drop come first.</summary>
         private ActionList Actions(bool usesDeniedTable)
         {
-            var inOrder = _parts.Select(p => p.Part).OrderBy(p => p.Precedence).ThenBy(p => p.Rule).ToArray();
+            var inOrder = _parts.Select(p => p.Part).OrderBy(p => p.Precedence).ToArray();
             if (!inOrder[0].IsDrop)
                 return inOrder[0].Actions is [ConjunctionAction] ? [.. inOrder.SelectMany(p => p.Actions)] : inOrder[0].Actions;
 

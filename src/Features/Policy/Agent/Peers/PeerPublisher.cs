@@ -13,14 +13,11 @@ internal sealed class PeerPublisher(
     /// <summary>Changes within this interval are sent together.</summary>
     private static readonly TimeSpan DebounceDelay = TimeSpan.FromMilliseconds(30);
 
-    /// <summary>The maximum number of members compared in order to send several changes separately. Above it, only the combined change is sent.</summary>
-    private const int MaxCompared = 100_000;
-
     /// <summary>Work on at least this many sets is queued, so that it does not block the event loop.</summary>
     private const int YieldThreshold = 100;
 
     private readonly Dictionary<string, ServedSet> _sets = new(StringComparer.Ordinal);
-    private readonly Dictionary<ServedSet, List<(ImmutableSortedSet<PolicyPeer>? Members, string? Reason)>> _changes = [];
+    private readonly Dictionary<ServedSet, MemberHistory> _changes = [];
     private readonly AsyncSignal _changed = new();
     private Task _lastYield = Task.CompletedTask;
 
@@ -32,8 +29,9 @@ internal sealed class PeerPublisher(
         if (!_sets.TryGetValue(selector.ToString(), out var set))
             return;
         if (!_changes.TryGetValue(set, out var changes))
-            _changes[set] = changes = [];
-        changes.Add((membersOf(selector), reason));
+            _changes[set] = changes = new MemberHistory();
+        if (membersOf(selector) is { } members)
+            changes.Add(members, reason);
         _changed.Set();
     }
 
@@ -123,30 +121,17 @@ internal sealed class PeerPublisher(
         onDemandChanged(unused.Select(set => set.Selector));
     }
 
-    private void Publish(ServedSet set, List<(ImmutableSortedSet<PolicyPeer>? Members, string? Reason)> changes)
+    private void Publish(ServedSet set, MemberHistory changes)
     {
         if (membersOf(set.Selector) is not { } members)
             return;
-        if (set.History is not null && changes.Count * members.Count <= MaxCompared)
-        {
-            foreach (var (snapshot, reason) in changes.Where(c => c.Members is not null))
-                set.History.Update(snapshot!, reason);
-        }
-        (set.History ??= new PeerSetHistory(members)).Update(members, CombineReasons(changes));
+        (set.History ??= new PeerSetHistory(members)).Update(members, changes);
         foreach (var reader in set.Readers)
         {
             reader.Subscriber.PendingReaders.Add(reader);
             reader.Subscriber.Wake.Set();
         }
     }
-
-    private static string? CombineReasons(List<(ImmutableSortedSet<PolicyPeer>? Members, string? Reason)> changes) =>
-        changes.Select(c => c.Reason).OfType<string>().Distinct().ToArray() switch
-        {
-            [] => null,
-            [var only] => only,
-            [var first, .. var more] => $"{first}, and {more.Length} more change{(more.Length == 1 ? "" : "s")}",
-        };
 
     private sealed class ServedSet(PeerSelector selector)
     {

@@ -12,16 +12,14 @@ internal sealed class PeerSetHistory(ImmutableSortedSet<PolicyPeer> members)
     /// <summary>The newest step.</summary>
     public Step Last { get; private set; } = new(members, [], [], null);
 
-    /// <returns>Whether the members changed.</returns>
-    public bool Update(ImmutableSortedSet<PolicyPeer> current, string? reason)
+    /// <summary>Appends a step for each object that has changed the members. All of them have the newest members.</summary>
+    public void Update(ImmutableSortedSet<PolicyPeer> current, MemberHistory changes)
     {
         if (ReferenceEquals(Last.Members, current))
-            return false;
-        var (added, removed) = Difference(Last.Members, current);
-        if (added.IsEmpty && removed.IsEmpty)
-            return false;
-        Last = Last.Next = new Step(current, added, removed, reason);
-        return true;
+            return;
+        var difference = PeerSetChanged.Between("", Last.Members, current);
+        foreach (var (reason, added, removed) in changes.Attribute(difference.Added, difference.Removed))
+            Last = Last.Next = new Step(current, added, removed, reason);
     }
 
     /// <summary>A digest that is the same for equal sets on all agents.</summary>
@@ -37,28 +35,6 @@ internal sealed class PeerSetHistory(ImmutableSortedSet<PolicyPeer> members)
             hash.AppendData(text);
         }
         return Convert.ToHexStringLower(hash.GetHashAndReset().AsSpan(0, 12));
-    }
-
-    private static (ImmutableArray<PolicyPeer> Added, ImmutableArray<PolicyPeer> Removed) Difference(
-        ImmutableSortedSet<PolicyPeer> old, ImmutableSortedSet<PolicyPeer> current)
-    {
-        var (added, removed) = (ImmutableArray.CreateBuilder<PolicyPeer>(), ImmutableArray.CreateBuilder<PolicyPeer>());
-        using var before = old.GetEnumerator();
-        using var after = current.GetEnumerator();
-        var (hasBefore, hasAfter) = (before.MoveNext(), after.MoveNext());
-        while (hasBefore || hasAfter)
-        {
-            var order = !hasBefore ? 1 : !hasAfter ? -1 : before.Current.CompareTo(after.Current);
-            if (order < 0)
-                removed.Add(before.Current);
-            else if (order > 0)
-                added.Add(after.Current);
-            if (order <= 0)
-                hasBefore = before.MoveNext();
-            if (order >= 0)
-                hasAfter = after.MoveNext();
-        }
-        return (added.ToImmutable(), removed.ToImmutable());
     }
 
     internal sealed class Step(ImmutableSortedSet<PolicyPeer> members, ImmutableArray<PolicyPeer> added, ImmutableArray<PolicyPeer> removed, string? reason)

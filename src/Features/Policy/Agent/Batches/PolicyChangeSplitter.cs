@@ -60,7 +60,10 @@ internal static class PolicyChangeSplitter
             yield return (bytes, part => part with { Rules = part.Rules.Add(rule) });
         }
         foreach (var pod in change.Pods)
-            yield return (150 + 40 * pod.Rules.Length, part => part with { Pods = part.Pods.Add(pod) });
+        {
+            var policies = (pod.IngressPolicies ?? []).Length + (pod.EgressPolicies ?? []).Length;
+            yield return (150 + 15 * pod.Rules.Length + 70 * policies, part => part with { Pods = part.Pods.Add(pod) });
+        }
         foreach (var pod in change.RemovedPods)
             yield return (pod.Length + 3, part => part with { RemovedPods = part.RemovedPods.Add(pod) });
         foreach (var rule in change.RemovedRules)
