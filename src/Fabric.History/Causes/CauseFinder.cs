@@ -14,12 +14,15 @@ public sealed class CauseFinder(NodeHistory history)
 {
     /// <summary>Returns the cause chain of an event.</summary>
     /// <exception cref="JournalException">The journal is damaged.</exception>
-    public async Task<CauseChain> ExplainEventAsync(RecordedEvent e, CancellationToken cancellationToken)
+    public Task<CauseChain> ExplainEventAsync(RecordedEvent e, CancellationToken cancellationToken) => FollowAsync(e, cause => cause, cancellationToken);
+
+    /// <param name="narrow">Gives the part of each event that is to be shown.</param>
+    private async Task<CauseChain> FollowAsync(RecordedEvent e, Func<IEvent, IEvent> narrow, CancellationToken cancellationToken)
     {
         var links = ImmutableArray.CreateBuilder<CauseLink>();
         for (var next = e; ;)
         {
-            links.Add(CauseLink.Of(next));
+            links.Add(CauseLink.Of(next.Event is IBatchEvent ? next with { Event = narrow(next.Event) } : next));
             if (next.Envelope.Causation is not { } cause)
                 return new CauseChain(links.ToImmutable(), null);
             if (await FindAsync(cause, cancellationToken) is not { } found)
@@ -46,7 +49,7 @@ public sealed class CauseFinder(NodeHistory history)
         var owner = await OwnerOfAsync(cookie, cancellationToken);
         var ownerEvent = owner is { } id ? await FindOwnerEventAsync(id, state.Ordering, cancellationToken) : null;
         var programmed = await FindBundleAsync(InternedText.Of(flow).Id, ownerEvent?.Ordering ?? 0, state, cancellationToken);
-        return new FlowCause(flow, owner, FlowOwners.DisplayName(state, owner), await ChainAsync(programmed, ownerEvent, owner, cancellationToken));
+        return new FlowCause(flow, owner, FlowOwners.DisplayName(state, owner), await ChainAsync(flow, programmed, ownerEvent, owner, cancellationToken));
     }
 
     /// <summary>Finds the entity that owns a flow cookie; null if the cookie is not Fabric's or not in the journal.</summary>
@@ -71,18 +74,21 @@ public sealed class CauseFinder(NodeHistory history)
     /// with their owner's event.
     /// </summary>
     private async Task<CauseChain> ChainAsync(
-        RecordedEvent? programmed, RecordedEvent? ownerEvent, PersistenceId? owner, CancellationToken cancellationToken)
+        string flow, RecordedEvent? programmed, RecordedEvent? ownerEvent, PersistenceId? owner, CancellationToken cancellationToken)
     {
+        var feature = owner is { } id ? FlowOwners.FeatureOf(id) : null;
         if (programmed is null)
         {
             return ownerEvent is null
                 ? CauseChain.Empty with { Missing = "the journal no longer has the events that led to it" }
-                : await ExplainEventAsync(ownerEvent, cancellationToken);
+                : await FollowAsync(ownerEvent, Narrow, cancellationToken);
         }
         var isCausedByOwner = programmed.Envelope.Causation is { } cause && (cause.Stream == owner || cause.Stream == ownerEvent?.Envelope.Stream);
         return isCausedByOwner || ownerEvent is null
-            ? await ExplainEventAsync(programmed, cancellationToken)
-            : (await ExplainEventAsync(ownerEvent, cancellationToken)).Prepend(programmed);
+            ? await FollowAsync(programmed, Narrow, cancellationToken)
+            : (await FollowAsync(ownerEvent, Narrow, cancellationToken)).Prepend(programmed);
+
+        IEvent Narrow(IEvent batch) => feature?.NarrowToFlow(batch, flow) ?? batch;
     }
 
     /// <summary>Finds the event that an entity's flows derive from: the one that interned the text of its <see cref="CookieCause"/>.</summary>

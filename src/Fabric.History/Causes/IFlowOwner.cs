@@ -18,6 +18,10 @@ public interface IFlowOwner : IContribution
     /// <summary>The streams that contain an owner's events.</summary>
     Task<IEnumerable<PersistenceId>> StreamsOfAsync(NodeHistory history, PersistenceId owner, CancellationToken cancellationToken);
 
+    /// <summary>Reduces an <see cref="IBatchEvent"/> to the objects behind one of its flows. Other events are returned as they are.</summary>
+    /// <param name="flow">As the journal has it.</param>
+    IEvent NarrowToFlow(IEvent e, string flow) => e;
+
     /// <summary>Owners that appear in no event. Their cookies can't be resolved through the journal's interned texts.</summary>
     Task<IEnumerable<PersistenceId>> UnrecordedOwnersAsync(NodeHistory history, CancellationToken cancellationToken) =>
         Task.FromResult<IEnumerable<PersistenceId>>([]);

@@ -11,6 +11,9 @@ namespace Fabric.Policy;
 public sealed record PolicyVerdict(
     PodPolicies Pod, PolicyDirection Direction, ConnectionTuple Connection, PolicyOutcome Outcome, PolicyRule? Rule, ImmutableArray<NearMiss> NearMisses)
 {
+    /// <summary>Hundreds of policies may select a pod.</summary>
+    private const int MaxNamed = 5;
+
     public bool IsAllowed => Outcome is PolicyOutcome.NotSelected or PolicyOutcome.Accepted;
 
     /// <summary>The NetworkPolicies that isolate the pod in this direction, including those without rules.</summary>
@@ -40,9 +43,12 @@ public sealed record PolicyVerdict(
     /// <summary>What to change so that the connection is allowed; null if it is.</summary>
     public string? Remedy => PolicyRemedy.For(this);
 
-    private static string JoinNames(ImmutableArray<PolicyRef> policies) => policies is [var only]
-        ? only.ToString()
-        : $"{string.Join(", ", policies[..^1])} and {policies[^1]}";
+    private static string JoinNames(ImmutableArray<PolicyRef> policies) => policies switch
+    {
+        [var only] => only.ToString(),
+        { Length: > MaxNamed } => $"{string.Join(", ", policies[..MaxNamed])} and {policies.Length - MaxNamed} more",
+        _ => $"{string.Join(", ", policies[..^1])} and {policies[^1]}",
+    };
 }
 
 /// <summary>The outcome of evaluating policies.</summary>

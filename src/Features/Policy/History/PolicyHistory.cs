@@ -1,3 +1,5 @@
+using System.Globalization;
+using System.Text.RegularExpressions;
 using Fabric.Entities;
 using Fabric.History;
 using Fabric.Messages;
@@ -5,7 +7,7 @@ using Fabric.Messages;
 namespace Fabric.Policy;
 
 /// <summary>Network policies in <c>fabric why</c> and <c>fabric diff</c>. All their flows derive from one stream.</summary>
-internal sealed class PolicyHistory : IFlowOwner, IDiffSource
+internal sealed partial class PolicyHistory : IFlowOwner, IDiffSource
 {
     public FlowKind Kind => PolicyFeature.FlowKind;
 
@@ -18,6 +20,15 @@ internal sealed class PolicyHistory : IFlowOwner, IDiffSource
 
     public async Task<IEnumerable<PersistenceId>> UnrecordedOwnersAsync(NodeHistory history, CancellationToken cancellationToken) =>
         (await history.ListStreamsAsync(ObservedPolicies.Prefix, cancellationToken)).Select(s => PersistenceId.Parse(s.Key));
+
+    /// <remarks>A flow's conjunctions have the numbers of its rules. A peer's flow may also be due to a new member of a set.</remarks>
+    public IEvent NarrowToFlow(IEvent e, string flow)
+    {
+        var rules = Conjunction().Matches(flow).Select(match => uint.Parse(match.Groups[1].Value, CultureInfo.InvariantCulture)).ToHashSet();
+        var values = flow.Split(['=', ',', ' ']).ToHashSet(StringComparer.Ordinal);
+        return (e as PoliciesChanged)?.Narrow(cause => cause.Rules.Any(rules.Contains)
+            || cause.Sets.Any(set => set.Added.Any(peer => values.Contains($"{peer.Block}") || values.Contains($"{peer.Block.Network}")))) ?? e;
+    }
 
     public IEnumerable<StateItem> Items(NodeState state, NodeName node)
     {
@@ -56,4 +67,7 @@ internal sealed class PolicyHistory : IFlowOwner, IDiffSource
 
     /// <summary>The output calls a pod "closed" while it is blocked because its policies are not known yet.</summary>
     private static string IsolationOf(PodPolicies pod, bool isIsolated) => pod.AwaitsPolicies ? "closed" : isIsolated ? "isolated" : "open";
+
+    [GeneratedRegex(@"(?:conj_id=|conjunction\()([0-9]{1,10})")]
+    private static partial Regex Conjunction();
 }

@@ -106,6 +106,28 @@ public sealed class PolicyHistoryTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Of_a_batch_only_the_object_behind_a_drop_or_a_flow_is_named()
+    {
+        var (left, joined) = (new PeerSetChanged(SamplePolicies.Web, [], [PolicyPeer.Parse("10.244.1.11/32")]), PolicyPeer.Parse("10.244.2.99/32"));
+        var rule = SamplePolicies.Rule(2, SamplePolicies.Db, "ingress[1]", PolicyTier.NetworkPolicy, 0, PolicyAction.Accept, [SamplePolicies.Admins], ["tcp/1"]);
+        var batch = new PoliciesChanged("", [rule], [], [left with { Added = [joined] }], [], [], []).WithCauses(
+        [
+            new PolicyChangeCause("NetworkPolicy default/db changed", [2], [], []) { Policy = SamplePolicies.Db },
+            new PolicyChangeCause("Pod default/web changed", [], [], [left]),
+            new PolicyChangeCause("Pod default/far changed", [], [], [new PeerSetChanged(SamplePolicies.Web, [joined], [])]),
+        ]);
+        await _node.ChangePoliciesAsync(batch);
+
+        var (_, answer) = await AskAsync("default/web", "default/db", 5432);
+
+        Assert.Equal("Pod default/web changed: 1 peer", answer.Cause!.Links[0].Text);
+        Assert.Equal("NetworkPolicy default/db changed", ReasonOf("priority=100,conj_id=2 actions=goto_table:130"));
+        Assert.Equal("Pod default/far changed", ReasonOf("priority=100,ct_nw_src=10.244.2.99,ip actions=conjunction(1,2/3)"));
+
+        string ReasonOf(string flow) => ((PoliciesChanged)new PolicyHistory().NarrowToFlow(batch, flow)).Reason;
+    }
+
+    [Fact]
     public async Task Why_finds_the_policy_and_says_what_to_change()
     {
         await using var history = await NodeHistory.OpenAsync(_node.Path, s_none);

@@ -9,6 +9,11 @@ internal sealed class PolicyEventSamples : IEventSamples
     {
         ["cluster-event-observed-1.policies"] = Policies(),
         ["policies-changed-1"] = Policies(),
+        ["policies-changed-1.batch"] = Policies().WithCauses(
+        [
+            new PolicyChangeCause("NetworkPolicy default/db changed", [3], ["default/db"], []) { Policy = new PolicyRef("NetworkPolicy", "default", "db") },
+            new PolicyChangeCause("Pod shop/web-0 changed", [], [], Policies().Sets),
+        ]),
     };
 
     private static PoliciesChanged Policies() => new("NetworkPolicy default/db changed", [], [3],
