@@ -12,6 +12,9 @@ public sealed record EvidenceState(ImmutableSortedDictionary<string, ServiceReco
 {
     public ImmutableSortedDictionary<string, PodRecord> Pods { get; init; } = EmptyMap<PodRecord>();
 
+    /// <summary>The ongoing lag, or null.</summary>
+    public LagRecord? Lag { get; init; }
+
     public static EvidenceState Empty { get; } = new(EmptyMap<ServiceRecord>(), EmptyMap<SliceRecord>(), EmptyMap<NodeFault>(), false);
 
     (string Name, JsonTypeInfo Type)? IStateSlice.SnapshotProperty => null;
@@ -25,12 +28,14 @@ public sealed record EvidenceState(ImmutableSortedDictionary<string, ServiceReco
         e.HasServices ?? HasServices)
     {
         Pods = (e.Pods ?? []).Aggregate(Pods, (pods, pod) => pod.IsGone ? pods.Remove(pod.Key) : pods.SetItem(pod.Key, pod)),
+        Lag = e.Lags is [.., var last] ? (last.To is null ? last : null) : Lag,
     };
 
     /// <summary>The event that builds this state from the empty state.</summary>
     public EvidenceRecorded ToEvent() => new([.. Services.Values], [], [.. Slices.Values], [], [], [.. Faults.Values], [], HasServices)
     {
         Pods = Pods.IsEmpty ? null : [.. Pods.Values],
+        Lags = Lag is null ? null : [Lag],
     };
 
     private static ImmutableSortedDictionary<string, T> EmptyMap<T>() => ImmutableSortedDictionary.Create<string, T>(StringComparer.Ordinal);

@@ -27,6 +27,7 @@ internal sealed class EvidenceRecorder(Func<CancellationToken, Task<FeatureJourn
     private readonly List<ListenerScan> _scans = [];
     private readonly List<NetworkError> _errors = [];
     private readonly List<RouteScan> _routes = [];
+    private readonly List<LagRecord> _lags = [];
     private FeatureJournalWriter? _journal;
     private string? _error;
     private bool _isDirty, _isClosed;
@@ -48,6 +49,8 @@ internal sealed class EvidenceRecorder(Func<CancellationToken, Task<FeatureJourn
     public void Add(ListenerScan scan) => Enqueue(_scans, scan);
 
     public void Add(RouteScan route) => Enqueue(_routes, route);
+
+    public void Add(LagRecord lag) => Enqueue(_lags, lag);
 
     public void Add(IReadOnlyCollection<NetworkError> errors)
     {
@@ -124,12 +127,12 @@ internal sealed class EvidenceRecorder(Func<CancellationToken, Task<FeatureJourn
 
     private IEnumerable<IEvent> PendingEvents(EvidenceState recorded)
     {
-        if (_faults.Count + _changes.Count + _scans.Count + _errors.Count + _routes.Count > 0)
+        if (_faults.Count + _changes.Count + _scans.Count + _errors.Count + _routes.Count + _lags.Count > 0)
         {
             var written = EvidenceRecorded.Empty with
             {
                 Faults = [.. _faults], Changes = [.. _changes], Scans = [.. _scans], Errors = _errors.Count == 0 ? null : [.. _errors],
-                Routes = _routes.Count == 0 ? null : [.. _routes],
+                Routes = _routes.Count == 0 ? null : [.. _routes], Lags = _lags.Count == 0 ? null : [.. _lags],
             };
             yield return written;
             _faults.RemoveRange(0, written.Faults.Length);
@@ -137,6 +140,7 @@ internal sealed class EvidenceRecorder(Func<CancellationToken, Task<FeatureJourn
             _scans.RemoveRange(0, written.Scans.Length);
             _errors.RemoveRange(0, written.Errors?.Length ?? 0);
             _routes.RemoveRange(0, written.Routes?.Length ?? 0);
+            _lags.RemoveRange(0, written.Lags?.Length ?? 0);
         }
         foreach (var change in (PodChanges?.Invoke(recorded) ?? []).Concat(ServiceChanges?.Invoke(recorded) ?? []))
             yield return change;
@@ -154,6 +158,9 @@ internal sealed class EvidenceRecorder(Func<CancellationToken, Task<FeatureJourn
         {
             return e.Message;
         }
+        // If this agent lags too, that is recorded anew.
+        if (((EvidenceState)_journal.State).Lag is { } previous)
+            _lags.Insert(0, previous with { To = _lags.FirstOrDefault()?.From ?? time.GetUtcNow() });
         // The previous agent's faults stay active until they are checked again.
         foreach (var (key, fault) in ((EvidenceState)_journal.State).Faults)
         {

@@ -26,6 +26,7 @@ internal static class Investigation
         var outcomes = new OutcomeFindings(source, evidence, await AddArrivalsAsync(source, routes));
         var addresses = new StaleAddressFindings(evidence, source.EndTime);
         var (pods, errors) = (new PodFindings(evidence), new NetworkErrorFindings(source, evidence));
+        var lags = new LagFindings(evidence);
         foreach (var route in routes)
         {
             ResolveEndpointPods(route, evidence);
@@ -39,6 +40,7 @@ internal static class Investigation
             UnsentFindings.AddTo(route, errors, source.EndTime);
             await new OutsideFindings(source, evidence, errors).RefineAsync(route);
             new RuledOut(evidence, pods).AddTo(route);
+            lags.AddTo(route);
             BlindSpots.AddTo(route, errors, pods);
         }
         foreach (var plan in plans)
@@ -51,7 +53,7 @@ internal static class Investigation
         // A team (a namespace-scoped user) may see only its own routes.
         if (source is { Team: { } team, Contacts: { } contacts })
             plans.ForEach(new TeamRouteFilter(source, team, contacts).Apply);
-        return [.. evidence.SelectMany(node => node.Value.Gaps, (node, gap) => EvidenceGap.Parse($"Node {node.Key}: {gap}.")),
+        return [.. evidence.SelectMany(node => node.Value.Gaps, (node, gap) => EvidenceGap.Parse($"Node {node.Key}: {gap}.")), .. lags.Gaps,
             .. await FindGapsAsync(source, journals.HistoriesAt(source.Range.Since))];
     }
 

@@ -21,11 +21,15 @@ public sealed record EvidenceRecorded(
 
     public ImmutableArray<RouteScan>? Routes { get; init; }
 
+    /// <summary>The lag that began, grew or ended.</summary>
+    public ImmutableArray<LagRecord>? Lags { get; init; }
+
     public static EvidenceRecorded Empty { get; } = new([], [], [], [], [], [], []);
 
     public string Describe() => this switch
     {
         { Faults: [var fault, ..] } => $"{(fault.To is null ? "began" : "ended")}: {fault.Detail}",
+        { Lags: [.., var lag] } => $"the node {(lag.To is null ? "lags" : "has caught up")} with changes of {DiagnosisText.List(lag.Kinds)}",
         { Changes: [var change, ..] } => $"{change}",
         { Scans: [var scan, ..] } => $"the listening ports of {scan.Pod} were read",
         { Routes: [var route, ..] } => $"the route to {route.Target} was read",

@@ -49,6 +49,8 @@ public sealed record NodeEvidence(ImmutableArray<ConnectionEnd> Pods, [property:
 
     public ImmutableArray<RouteScan> Routes { get => field.IsDefault ? [] : field; init; }
 
+    public ImmutableArray<LagRecord> Lags { get => field.IsDefault ? [] : field; init; }
+
     /// <summary>The latest record of the pod NAMESPACE/NAME; null if there is none.</summary>
     public RecordedPod? FindPod(string? key) => LabeledPods.Where(pod => $"{pod.Namespace}/{pod.Name}" == key).MaxBy(pod => pod.Last);
 }

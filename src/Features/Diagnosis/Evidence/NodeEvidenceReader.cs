@@ -59,7 +59,7 @@ internal static class NodeEvidenceReader
             excerpt.DroppedUntil is { } first ? [$"its probes and changes before {Rfc3339TimeConverter.Text(first)} are no longer kept"] : [])
         {
             PodStates = [.. PodStateReader.Read(excerpt)], Errors = [.. events.SelectMany(e => e.Errors ?? [])],
-            Routes = [.. events.SelectMany(e => e.Routes ?? [])],
+            Routes = [.. events.SelectMany(e => e.Routes ?? [])], Lags = [.. ReadLags(excerpt, query)],
         };
     }
 
@@ -73,8 +73,10 @@ internal static class NodeEvidenceReader
             if (!query.OnlyFailed)
                 return attempts;
             await using var history = await NodeHistory.OpenAsync(journal, cancellationToken);
-            var faults = await ReadFaultsAsync(history, await ReadExcerptAsync(journal, query, cancellationToken), query, cancellationToken);
-            return attempts with { HasFaults = faults.Any(fault => fault.Kind != FaultKind.Member) };
+            var excerpt = await ReadExcerptAsync(journal, query, cancellationToken);
+            var faults = await ReadFaultsAsync(history, excerpt, query, cancellationToken);
+            var ongoingLag = ReadLags(excerpt, query).Where(lag => lag.To is null).Select(LagFindings.DescribeOngoing);
+            return attempts with { HasFaults = faults.Any(fault => fault.Kind != FaultKind.Member), Gaps = [.. attempts.Gaps, .. ongoingLag] };
         }
         catch (JournalException e)
         {
@@ -129,6 +131,12 @@ internal static class NodeEvidenceReader
             .Concat(await JournalFaults.ReadAsync(history, cancellationToken))
             .Where(fault => !(fault.From > query.Until) && !(fault.To < query.Since))
             .Select(fault => fault.To > query.Until ? fault with { To = null } : fault);
+
+    private static IEnumerable<LagRecord> ReadLags(JournalExcerpt excerpt, EvidenceQuery query) =>
+        new[] { ((EvidenceState)excerpt.InitialState).Lag }.OfType<LagRecord>().Concat(excerpt.Events.SelectMany(e => ((EvidenceRecorded)e.Event).Lags ?? []))
+            .GroupBy(lag => lag.From, (_, versions) => versions.Last())
+            .Where(lag => !(lag.From > query.Until) && !(lag.To < query.Since))
+            .Select(lag => lag.To > query.Until ? lag with { To = null } : lag);
 
     private static NodeAttempts ReadAttempts(string path, EvidenceQuery query, CancellationToken cancellationToken)
     {

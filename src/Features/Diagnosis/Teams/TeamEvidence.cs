@@ -65,7 +65,7 @@ internal sealed class TeamEvidence(TeamScope team, TeamPeers contacts)
         return new NodeEvidence(pods, [.. node.LabeledPods.Where(pod => pod.Namespace == team.Namespace && pod.Last >= team.Since)], node.Faults,
             FilterChanges(node.Changes), [.. scans], node.Gaps)
         {
-            PodStates = [.. node.PodStates.Where(pod => pod.Namespace == team.Namespace && pod.At >= team.Since)],
+            PodStates = [.. node.PodStates.Where(pod => pod.Namespace == team.Namespace && pod.At >= team.Since)], Lags = node.Lags,
             Errors = [.. node.Errors.Where(error => error.First >= team.Since
                 && (IsOfTeamPod(error.Address, error.Last) || error is { Address: null, Kind: NetworkErrorKind.NoSockets }))],
         };

@@ -53,6 +53,27 @@ public sealed class RecordedIncidentTests : RecordedIncidentTestBase
         Assert.Equal("fails, brokenPath 02:02- 3, policy 02:01- 0", await DiagnoseAsync());
     }
 
+    [Fact]
+    public async Task A_denial_on_a_node_that_lags_says_that_the_fix_may_exist_already()
+    {
+        await IsolateAsync(NodeA, Client, PolicyDirection.Egress);
+        Clock.Pass(TimeSpan.FromMinutes(1));
+        var lag = new LagRecord(Clock.Now, ["network policies"]);
+        await RecordAsync(EvidenceRecorded.Empty with { Lags = [lag] });
+        Attempt(TrafficOutcome.Unanswered, NodeA);
+
+        Assert.Matches(@"node-a has lagged since .*02:02:00, so a change of network policies that fixes this may already exist", await AnswerAsync("sts/db"));
+        Assert.Contains("Node node-a: it lags. Changes of network policies since", await AnswerAsync(), StringComparison.Ordinal);
+
+        await AllowEgressAsync();
+        await RecordAsync(EvidenceRecorded.Empty with { Lags = [lag with { To = Clock.Now }] });
+
+        Assert.Matches(@"node-a lagged from .*02:02:00 to .*02:04:00, so changes of network policies took effect late", await AnswerAsync("sts/db"));
+        Assert.DoesNotContain("it lags", await AnswerAsync(), StringComparison.Ordinal);
+
+        async Task<string> AnswerAsync(params string[] target) => (await AskAsync(["deploy/web", .. target, "-o", "json", "--no-confirm"])).Stdout;
+    }
+
     [Theory]
     [InlineData(TrafficOutcome.Refused, true, "refused")]
     [InlineData(TrafficOutcome.Unreachable, true, "unreachable")]

@@ -50,6 +50,18 @@ public sealed class EvidenceFixtureTests
         Assert.Equal(decoded.Pods!.Value[0], Assert.Single(snapshot.Pods.Values));
     }
 
+    [Fact]
+    public void Lags_are_stored_and_a_snapshot_keeps_the_ongoing_one()
+    {
+        const string Fixture = "evidence-recorded-1-lags";
+        var decoded = Decode(Fixture);
+
+        var snapshot = (EvidenceState)EvidenceJournal.Instance.Read(EvidenceJournal.Instance.ToSnapshot(EvidenceState.Empty.Apply(decoded), 1));
+
+        Assert.True(JsonNode.DeepEquals(JsonNode.Parse(Stored(Fixture)), JsonNode.Parse(s_catalog.Encode(decoded))));
+        Assert.Equal(decoded.Lags!.Value[1].Period, snapshot.Lag?.Period);
+    }
+
     private static EvidenceRecorded Decode(string fixture = FirstFixture)
     {
         Assert.True(s_catalog.TryDecode(Assert.Single(s_catalog.Manifests), Stored(fixture), out var decoded));
