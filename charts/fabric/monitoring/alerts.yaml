@@ -30,6 +30,13 @@ groups:
         annotations:
           summary: "The journal on {{ $labels.instance }} can't be written. No new pods start there, and no history is recorded."
           runbook_url: docs/operate/troubleshooting.md#the-disk-is-full-or-the-journal-is-damaged
+      - alert: FabricNodeLagging
+        expr: fabric_lag_seconds > 10
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} applies changes {{ $value | humanizeDuration }} late. Its pods may have outdated policies or Services."
+          runbook_url: docs/operate/troubleshooting.md#a-node-lags
       - alert: FabricNodeUnreachable
         expr: max without (instance, pod) (fabric_members{state="unreachable"}) > 0
         for: 5m

@@ -163,6 +163,7 @@ public sealed class MonitoringTests(MonitoringLab lab) : IClassFixture<Monitorin
         lab.Second.Ovs.KillVswitchd();
         MustFire("FabricOpenVSwitchDown");
         MustFire("FabricNodeNotReady");
+        MustFire("FabricNodeLagging");
         lab.Second.Ovs.StartVswitchd();
         MustBeQuiet();
 
