@@ -112,6 +112,12 @@ internal sealed partial class EntityActor<TState>(EntitySlot slot, IEntity<TStat
         if (!entity.StaysInMemory && slot.MailboxDepth == 0)
             Self.Tell(Passivate.Instance);
         _current = new Envelope(request, Sender);
+        if (command is CommandBatch batch)
+        {
+            var (events, results) = batch.Decide(entity, _state, _host.Catalog, _host.Time.GetUtcNow());
+            Commit(request, [.. events.Select(e => e.Event)], () => Reply(new AskResult.Replied(results)), index => events[index].Object);
+            return;
+        }
         switch (entity.Decide(_state, command, _host.Time.GetUtcNow()))
         {
             // The state may lack other agents' events. Replay them and decide again; a rejection is final only if there were none.
@@ -131,7 +137,8 @@ internal sealed partial class EntityActor<TState>(EntitySlot slot, IEntity<TStat
         }
     }
 
-    private void Commit(Request request, ImmutableArray<IEvent> events, Action reply)
+    /// <param name="objectOf">The object behind the event at an index; null if all have that of the request.</param>
+    private void Commit(Request request, ImmutableArray<IEvent> events, Action reply, Func<int, ObjectRef?>? objectOf = null)
     {
         if (events.IsEmpty)
         {
@@ -141,7 +148,7 @@ internal sealed partial class EntityActor<TState>(EntitySlot slot, IEntity<TStat
         var level = _host.Options.MaxFormatLevel();
         if (shared is not null && !CheckFormatLevel(events, out level))
             return;
-        var commit = events.Select(e => new NewEvent(slot, e, request, level)).ToArray();
+        var commit = events.Select((e, i) => new NewEvent(slot, e, objectOf is null ? request : request with { ObjectRef = objectOf(i) }, level)).ToArray();
         // During a gap the journal is unwritable, and the events are applied in memory only (see TryToCloseGap).
         if (slot.Gap is not null)
             ApplyCommit(commit, reply);

@@ -10,6 +10,7 @@ public abstract class ClusterEntity
     private static readonly TimeSpan AskTimeout = TimeSpan.FromMinutes(2);
 
     private readonly bool _refreshFirst;
+    private CommandMerger? _merger;
 
     private protected ClusterEntity(EntityHost host, PersistenceId id, bool refreshFirst) => (Host, Id, _refreshFirst) = (host, id, refreshFirst);
 
@@ -32,6 +33,12 @@ public abstract class ClusterEntity
     /// <exception cref="OperationCanceledException">The command is not retried, but may have been executed.</exception>
     public Task<AskResult> AskAsync(ICommand command, CancellationToken cancellationToken, ObjectRef? objectRef = null) =>
         AskAsync(command, _refreshFirst, objectRef, cancellationToken);
+
+    /// <summary>Executes a command. Those that are sent in this way while a commit is in progress share the next one.</summary>
+    /// <remarks>Not for the leader's entities, which don't read their stream before a command; see <see cref="LeaderTerm.AskAllAsync"/>.</remarks>
+    /// <exception cref="OperationCanceledException">The command is not retried, but may have been executed.</exception>
+    public Task<AskResult> AskMergedAsync(ICommand command, ObjectRef? objectRef, CancellationToken cancellationToken) =>
+        (_merger ??= new CommandMerger(this)).AskAsync(new BatchedCommand(command, objectRef, cancellationToken));
 
     /// <summary>Reads the events that were appended since the last read.</summary>
     /// <returns>Replied, or Unavailable with the reason why the stream can't be read.</returns>

@@ -67,6 +67,30 @@ public sealed class LeaderTerm
         return retry;
     }
 
+    /// <summary>Executes commands in order and in few commits, on a loaded stream that only leaders write.</summary>
+    /// <remarks>If all are rejected or change nothing, the store is not contacted.</remarks>
+    /// <returns>Each command's reply or rejection. If the store fails, the later results are missing, the failure is reported, and a delay returned.</returns>
+    public async Task<(List<AskResult> Results, TimeSpan? Retry)> AskAllAsync<TState>(
+        ClusterStream<TState> stream, List<BatchedCommand> commands, CancellationToken cancellationToken)
+        where TState : class
+    {
+        var (entity, results, now) = (Entities.Get(stream), new List<AskResult>(commands.Count), Time.GetUtcNow());
+        while (results.Count < commands.Count)
+        {
+            var decision = stream.Entity.Decide(entity.State, commands[results.Count].Command, now);
+            if (decision is not Decision.Accepted { Events.IsEmpty: false })
+            {
+                results.Add(CommandBatch.ResultOf(decision));
+                continue;
+            }
+            var result = await entity.AskAsync(new CommandBatch([.. commands.Skip(results.Count).Take(CommandBatch.MaxCommands)]), cancellationToken);
+            if (result is not AskResult.Replied { Reply: CommandBatch.Reply reply })
+                return (results, ReportAndRequeue(result));
+            results.AddRange(reply.Results);
+        }
+        return (results, null);
+    }
+
     /// <returns>Null if the command succeeded. Otherwise the failure is reported, and the retry delay returned.</returns>
     public TimeSpan? RetryIfFailed(AskResult result) => result is AskResult.Replied ? null : ReportAndRequeue(result);
 

@@ -42,6 +42,9 @@ internal sealed class SimulatedCluster
         Runtimes = [.. Machines.Select(m => new Runtime(run, m))];
     }
 
+    /// <summary>Raised for each append to the cluster store that took effect.</summary>
+    public event Action<Append>? Appended;
+
     public ClusterShape Shape { get; }
 
     /// <summary>By which the machines reach each other; the way to the store is another one.</summary>
@@ -110,6 +113,7 @@ internal sealed class SimulatedCluster
 
     private void Written(Append append)
     {
+        Appended?.Invoke(append);
         if (Shape.LosesEvents)
             return;
         Ledger.Record(append);

@@ -34,30 +34,31 @@ public sealed class EgressClaimSource(LeaderTerm term, IKubernetesApi api, ILogg
         var claimsByUid = claims.OfType<EgressClaim>().ToDictionary(o => o.Ref.Uid, StringComparer.Ordinal);
         if (await term.LoadAsync(_egresses, cancellationToken) is { } loadRetry)
             return loadRetry;
-        foreach (var deleted in _egresses.State.Objects.Values.Where(o => !claimsByUid.ContainsKey(o.Uid)).ToList())
-        {
-            if (term.RetryIfFailed(await _egresses.AskAsync(new Egresses.Command.Remove(deleted.Uid, "it was deleted"), cancellationToken)) is { } retry)
-                return retry;
-        }
+        List<BatchedCommand> removals =
+        [
+            .. _egresses.State.Objects.Values.Where(o => !claimsByUid.ContainsKey(o.Uid))
+                .Select(deleted => new BatchedCommand(new Egresses.Command.Remove(deleted.Uid, "it was deleted"))),
+        ];
+        if ((await term.AskAllAsync(Egresses.Stream, removals, cancellationToken)).Retry is { } removalRetry)
+            return removalRetry;
         var (expired, next) = _quarantine.Update(_egresses.State.Quarantined, term.Settings.Quarantine);
         if (!expired.IsEmpty && term.RetryIfFailed(await _egresses.AskAsync(new Egresses.Command.EndQuarantine(expired), cancellationToken)) is { } retryAfter)
             return retryAfter;
         var networks = term.Entities.Get(VirtualNetworks.Stream).State.Networks.Values;
         ImmutableArray<Vni> usedVnis = [.. term.Settings.Meshes.Select(m => m.Vni), .. networks.Select(n => n.Vni)];
-        foreach (var claim in claimsByUid.Values.OrderBy(s => s.Ref.Name, StringComparer.Ordinal))
-        {
+        List<BatchedCommand> commands =
+        [
             // An object whose spec can't be read keeps its previous pod selector.
-            if (claim.Pods is not { } pods)
-                continue;
-            var set = new Egresses.Command.Set(claim.Ref.Name, claim.Ref.Uid, pods, usedVnis);
-            var decision = Egresses.Stream.Entity.Decide(_egresses.State, set, term.Time.GetUtcNow());
-            if (decision is Decision.Rejected refused)
-                refusals[claim.Ref.Uid] = refused.Reason.Message;
-            else if (decision is Decision.Accepted { Events.IsEmpty: false }
-                && term.RetryIfFailed(await _egresses.AskAsync(set, cancellationToken, claim.Ref)) is { } retry)
-                return retry;
+            .. claimsByUid.Values.Where(claim => claim.Pods is not null).OrderBy(claim => claim.Ref.Name, StringComparer.Ordinal)
+                .Select(claim => new BatchedCommand(new Egresses.Command.Set(claim.Ref.Name, claim.Ref.Uid, claim.Pods!, usedVnis), claim.Ref)),
+        ];
+        var (results, retry) = await term.AskAllAsync(Egresses.Stream, commands, cancellationToken);
+        foreach (var (command, result) in commands.Zip(results))
+        {
+            if (result is AskResult.Rejected refused)
+                refusals[command.Object!.Uid] = refused.Reason.Message;
         }
-        return next;
+        return retry ?? next;
     }
 
     private EgressClaim Read(EgressAddressObject egress) => EgressAddressReader.Read(egress, term.Settings.ClusterCidrs);

@@ -53,10 +53,40 @@ public sealed class Egresses : IReplicatedEntity<Egresses.State>
     /// <param name="Objects">The EgressAddresses by number. No two have the same uid.</param>
     public sealed record State(
         ImmutableSortedDictionary<EgressNumber, EgressEvent.EgressSet> Objects,
-        [property: JsonPropertyName("resting")] ImmutableSortedDictionary<EgressNumber, NumberQuarantine> Quarantined)
+        ImmutableSortedDictionary<EgressNumber, NumberQuarantine> Quarantined)
     {
-        public EgressEvent.EgressSet? Find(string uid) => Objects.Values.FirstOrDefault(o => o.Uid == uid);
+        private NumberIndex? _index;
+
+        public ImmutableSortedDictionary<EgressNumber, EgressEvent.EgressSet> Objects
+        {
+            get;
+            init => (field, _index) = (value, null);
+        } = Objects;
+
+        [JsonPropertyName("resting")]
+        public ImmutableSortedDictionary<EgressNumber, NumberQuarantine> Quarantined
+        {
+            get;
+            init => (field, _index) = (value, null);
+        } = Quarantined;
+
+        /// <summary>Derived from the other properties, so snapshots omit it. Set it last in a <c>with</c>, because changing the others resets it.</summary>
+        internal NumberIndex Index
+        {
+            get => _index ??= new(Objects.Values.DistinctBy(o => o.Uid).ToImmutableDictionary(o => o.Uid, o => o.Number, StringComparer.Ordinal),
+            [
+                .. Enumerable.Range(EgressNumber.Min, EgressNumber.Max).Select(n => new EgressNumber((ushort)n))
+                    .Where(n => !Objects.ContainsKey(n) && !Quarantined.ContainsKey(n)),
+            ]);
+            init => _index = value;
+        }
+
+        public EgressEvent.EgressSet? Find(string uid) =>
+            Index.ByUid.TryGetValue(uid, out var number) && Objects.GetValueOrDefault(number) is { } found && found.Uid == uid ? found : null;
     }
+
+    /// <param name="Free">The numbers that are neither assigned nor quarantined.</param>
+    internal sealed record NumberIndex(ImmutableDictionary<string, EgressNumber> ByUid, ImmutableSortedSet<EgressNumber> Free);
 
     public string Kind => PersistenceKind;
 
@@ -83,9 +113,19 @@ public sealed class Egresses : IReplicatedEntity<Egresses.State>
 
     public State Evolve(State state, IEvent e) => e switch
     {
-        EgressEvent.EgressSet x => new State(state.Objects.SetItem(x.Number, x), state.Quarantined.Remove(x.Number)),
-        EgressEvent.EgressRemoved x => new State(state.Objects.Remove(x.Number), state.Quarantined.SetItem(x.Number, new NumberQuarantine(x.Name, x.At))),
-        EgressEvent.EgressQuarantineEnded x => state with { Quarantined = state.Quarantined.RemoveRange(x.Numbers) },
+        EgressEvent.EgressSet x => new State(state.Objects.SetItem(x.Number, x), state.Quarantined.Remove(x.Number))
+        {
+            Index = new(state.Index.ByUid.SetItem(x.Uid, x.Number), state.Index.Free.Remove(x.Number)),
+        },
+        EgressEvent.EgressRemoved x => new State(state.Objects.Remove(x.Number), state.Quarantined.SetItem(x.Number, new NumberQuarantine(x.Name, x.At)))
+        {
+            Index = new(state.Index.ByUid.Remove(state.Objects.GetValueOrDefault(x.Number)?.Uid ?? ""), state.Index.Free.Remove(x.Number)),
+        },
+        EgressEvent.EgressQuarantineEnded x => state with
+        {
+            Quarantined = state.Quarantined.RemoveRange(x.Numbers),
+            Index = state.Index with { Free = state.Index.Free.Union(x.Numbers.Where(number => !state.Objects.ContainsKey(number))) },
+        },
         _ => throw new UnreachableException(e.ToString()),
     };
 
@@ -108,10 +148,9 @@ public sealed class Egresses : IReplicatedEntity<Egresses.State>
             return set.UsedVnis.Contains(existing.Number.TunnelKey) ? Refuse(existing.Number.TunnelKey)
                 : Done(existing.Name == set.Name && existing.Pods == set.Pods ? [] : [existing with { Name = set.Name, Pods = set.Pods }]);
         }
-        for (var next = EgressNumber.Min; next <= EgressNumber.Max; next++)
+        foreach (var number in state.Index.Free)
         {
-            var number = new EgressNumber(next);
-            if (!state.Objects.ContainsKey(number) && !state.Quarantined.ContainsKey(number) && !set.UsedVnis.Contains(number.TunnelKey))
+            if (!set.UsedVnis.Contains(number.TunnelKey))
                 return Done([new EgressEvent.EgressSet(number, set.Name, set.Uid, set.Pods, at)]);
         }
         return Decision.Reject(RejectionCode.PoolExhausted, string.Create(CultureInfo.InvariantCulture,

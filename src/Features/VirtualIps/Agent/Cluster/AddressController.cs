@@ -11,11 +11,6 @@ namespace Fabric.VirtualIps.Agent;
 /// <param name="source">Null outside Kubernetes.</param>
 public sealed class AddressController(LeaderTerm term, IAddressObjects? source, bool ignoresExcludeLabel) : ISingletonController, IRangeOwner
 {
-    /// <summary>Keeps a reconciliation pass short, because joining nodes wait for it. The next pass follows at once, and allocates the rest.</summary>
-    private const int MaxAllocationsPerPass = 50;
-
-    private static readonly ClusterAddresses s_addresses = new();
-
     private readonly ClusterEntity<ClusterAddresses.State> _addresses = term.Entities.Get(ClusterAddresses.Stream);
     private readonly QuarantineTimer<IpAddress, ClusterAddresses.AddressQuarantine> _quarantine = new(term.Time);
     private readonly AddressAssigner _assigner = new(term, ignoresExcludeLabel);
@@ -72,35 +67,30 @@ public sealed class AddressController(LeaderTerm term, IAddressObjects? source, 
     private async Task<TimeSpan?> SetPoolsAsync(ImmutableArray<PoolVerdict> verdicts, CancellationToken cancellationToken)
     {
         var present = verdicts.ToDictionary(v => v.Pool.Ref.Name, StringComparer.Ordinal);
-        foreach (var poolName in _addresses.State.Pools.Keys.Where(p => !present.TryGetValue(p, out var v) || v.Fault is not null).ToList())
-        {
-            var verdict = present.GetValueOrDefault(poolName);
-            var remove = new ClusterAddresses.Command.RemovePool(poolName, verdict?.Fault ?? "its object was deleted");
-            if (term.RetryIfFailed(await _addresses.AskAsync(remove, cancellationToken, verdict?.Pool.Ref)) is { } retry)
-                return retry;
-        }
-        foreach (var (pool, _, _) in verdicts.Where(v => v.Fault is null))
-        {
-            var set = new ClusterAddresses.Command.SetPool(pool.Ref.Name, pool.Ranges);
-            if (WouldChange(set) && term.RetryIfFailed(await _addresses.AskAsync(set, cancellationToken, pool.Ref)) is { } retry)
-                return retry;
-        }
-        return null;
+        List<BatchedCommand> commands =
+        [
+            .. from name in _addresses.State.Pools.Keys
+               let verdict = present.GetValueOrDefault(name)
+               where verdict is not { Fault: null }
+               select new BatchedCommand(new ClusterAddresses.Command.RemovePool(name, verdict?.Fault ?? "its object was deleted"), verdict?.Pool.Ref),
+            .. from verdict in verdicts
+               where verdict.Fault is null
+               select new BatchedCommand(new ClusterAddresses.Command.SetPool(verdict.Pool.Ref.Name, verdict.Pool.Ranges), verdict.Pool.Ref),
+        ];
+        return (await term.AskAllAsync(ClusterAddresses.Stream, commands, cancellationToken)).Retry;
     }
 
     private async Task<TimeSpan?> ReleaseAsync(ImmutableArray<AddressClaim> claims, CancellationToken cancellationToken)
     {
         var (present, allocations) = (claims.ToDictionary(s => s.Ref.Uid, StringComparer.Ordinal), AllocationsByUid());
-        foreach (var (address, allocation) in allocations.SelectMany(h => h).ToList())
+        var commands = new List<BatchedCommand>();
+        foreach (var (address, allocation) in allocations.SelectMany(h => h))
         {
             var claim = present.GetValueOrDefault(allocation.Owner.Uid);
-            if ((claim is null ? "it was deleted, or no longer requests an address" : Evaluate(claim, allocations).ReleaseReason(address)) is not { } reason)
-                continue;
-            var release = new ClusterAddresses.Command.ReleaseIp(allocation.Owner, address, reason);
-            if (term.RetryIfFailed(await _addresses.AskAsync(release, cancellationToken, claim?.Ref)) is { } retry)
-                return retry;
+            if ((claim is null ? "it was deleted, or no longer requests an address" : Evaluate(claim, allocations).ReleaseReason(address)) is { } reason)
+                commands.Add(new(new ClusterAddresses.Command.ReleaseIp(allocation.Owner, address, reason), claim?.Ref));
         }
-        return null;
+        return (await term.AskAllAsync(ClusterAddresses.Stream, commands, cancellationToken)).Retry;
     }
 
     /// <returns>
@@ -109,46 +99,20 @@ public sealed class AddressController(LeaderTerm term, IAddressObjects? source, 
     private async Task<(ILookup<string, string?> Refusals, TimeSpan? Retry)> AllocateClaimsAsync(
         ImmutableArray<AddressClaim> claims, CancellationToken cancellationToken)
     {
-        var (allocations, refusals, sent) = (AllocationsByUid(), new List<(string Uid, string? Refusal)>(), 0);
-        TimeSpan? retry = null;
+        var allocations = AllocationsByUid();
         var requests = AddressRequests.Build(claims, claim => Evaluate(claim, allocations));
-        foreach (var (index, (claim, allocate)) in requests.Index())
-        {
-            // This is the only writer of the stream, so commands that would be rejected or change nothing need not reach the store.
-            var decision = s_addresses.Decide(_addresses.State, allocate, term.Time.GetUtcNow());
-            if (decision is Decision.Rejected refused)
-                refusals.Add((claim.Ref.Uid, refused.Reason.Message));
-            if (decision is not Decision.Accepted { Events.IsEmpty: false })
-                continue;
-            if (++sent > MaxAllocationsPerPass)
-                return (Refusals(index), TimeSpan.Zero);
-            switch (await _addresses.AskAsync(allocate, cancellationToken, claim.Ref))
-            {
-                case AskResult.Replied { Reply: ClusterAddresses.Reply.IpAllocated { Address: null } }:
-                    retry = TimeSpan.Zero;
-                    break;
-                case AskResult.Replied:
-                    break;
-                case AskResult.Rejected rejected:
-                    refusals.Add((claim.Ref.Uid, rejected.Reason.Message));
-                    break;
-                case var other:
-                    return (Refusals(index), term.ReportAndRequeue(other));
-            }
-        }
-        return (Refusals(requests.Length), retry);
-
+        var (results, retry) = await term.AskAllAsync(
+            ClusterAddresses.Stream, [.. requests.Select(r => new BatchedCommand(r.Request, r.Claim.Ref))], cancellationToken);
+        // An owner that has lost a shared address requests another one in the next pass.
+        if (retry is null && results.Exists(result => result is AskResult.Replied { Reply: ClusterAddresses.Reply.IpAllocated { Address: null } }))
+            retry = TimeSpan.Zero;
+        var refusals = results.Select((result, i) => (requests[i].Claim.Ref.Uid, Refusal: (result as AskResult.Rejected)?.Reason.Message))
+            .Where(r => r.Refusal is not null);
         // Don't update the status of an object with a pending request: that would remove an address that the object is about to keep.
-        ILookup<string, string?> Refusals(int handled)
-        {
-            var pending = requests.Skip(handled).Select(r => r.Claim.Ref.Uid).ToHashSet(StringComparer.Ordinal);
-            return claims.Select(c => (c.Ref.Uid, Refusal: (string?)null)).Concat(refusals).Where(r => !pending.Contains(r.Uid))
-                .ToLookup(r => r.Uid, r => r.Refusal, StringComparer.Ordinal);
-        }
+        var pending = requests.Skip(results.Count).Select(r => r.Claim.Ref.Uid).ToHashSet(StringComparer.Ordinal);
+        return (claims.Select(c => (c.Ref.Uid, Refusal: (string?)null)).Concat(refusals).Where(r => !pending.Contains(r.Uid))
+            .ToLookup(r => r.Uid, r => r.Refusal, StringComparer.Ordinal), retry);
     }
-
-    private bool WouldChange(ClusterAddresses.Command command) =>
-        s_addresses.Decide(_addresses.State, command, term.Time.GetUtcNow()) is not Decision.Accepted { Events.IsEmpty: true };
 
     private ILookup<string, (IpAddress Address, ClusterAddresses.VirtualIpAllocation Allocation)> AllocationsByUid() => _addresses.State.Allocations
         .SelectMany(h => h.Value.Select(allocation => (Address: h.Key, Allocation: allocation)))
