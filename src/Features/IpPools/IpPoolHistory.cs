@@ -16,6 +16,10 @@ internal sealed class IpPoolHistory : IFlowOwner, IDiffSource, IAddressSource
     public Task<IEnumerable<PersistenceId>> StreamsOfAsync(NodeHistory history, PersistenceId owner, CancellationToken cancellationToken) =>
         Task.FromResult<IEnumerable<PersistenceId>>([ClusterObserver.Id(owner)]);
 
+    public IEvent NarrowToFlow(IEvent e, string flow) => flow.Split(['=', ',', ' ']) is var values
+        && (e as IpPoolsChanged)?.Narrow(route => values.Contains($"{route.Prefix}") || values.Contains($"{route.Prefix.Network}")) is { Routed: [_, ..] } part
+            ? part : e;
+
     public IEnumerable<StateItem> Items(NodeState state, NodeName node)
     {
         var stream = ClusterObserver.Id(IpPoolsChanged.Stream(node));
@@ -49,8 +53,8 @@ internal sealed class IpPoolHistory : IFlowOwner, IDiffSource, IAddressSource
         };
         await foreach (var e in history.ReadBackwardAsync(ClusterObserver.Id(IpPoolsChanged.Stream(agent.Node)), past.Moment.Ordering, cancellationToken))
         {
-            if (e.Event is IpPoolsChanged change && change.Routed.Concat(change.Withdrawn).Any(route => route.Prefix.Contains(address)))
-                return [new AddressFinding(text, await new CauseFinder(history).ExplainEventAsync(e, cancellationToken))];
+            if ((e.Event as IpPoolsChanged)?.Narrow(route => route.Prefix.Contains(address)) is { } part and not { Routed: [], Withdrawn: [] })
+                return [new AddressFinding(text, await new CauseFinder(history).ExplainEventAsync(e with { Event = part }, cancellationToken))];
         }
         return [new AddressFinding(text, CauseChain.Empty)];
     }

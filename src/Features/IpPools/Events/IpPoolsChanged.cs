@@ -9,7 +9,7 @@ namespace Fabric.IpPools;
 /// <param name="Pools">New and changed pools.</param>
 /// <param name="Withdrawn">Applied before <paramref name="Routed"/>.</param>
 public sealed record IpPoolsChanged(ImmutableArray<IpPool> Pools, [property: Redact(Sensitive.Identifier)] ImmutableArray<string> RemovedPools,
-    ImmutableArray<RoutedPrefix> Routed, ImmutableArray<RoutedPrefix> Withdrawn) : FeatureEvent, IInterningEvent, IRoutedPrefixEvent
+    ImmutableArray<RoutedPrefix> Routed, ImmutableArray<RoutedPrefix> Withdrawn) : FeatureEvent, IInterningEvent, IRoutedPrefixEvent, IBatchEvent
 {
     public const string StreamKind = "node-ip-pools";
 
@@ -26,6 +26,16 @@ public sealed record IpPoolsChanged(ImmutableArray<IpPool> Pools, [property: Red
         .. Routed.Select(route => $"{NameOf(route)} is routed to node {route.Node}"),
         .. RemovedPools.Select(pool => $"PodIPPool {pool} removed"),
     ], "; ");
+
+    /// <param name="subject">A route's prefix, or a pool's name.</param>
+    public IEvent Narrow(string subject) => Narrow(route => $"{route.Prefix}" == subject) with
+    {
+        Pools = Pools.RemoveAll(pool => pool.Name != subject), RemovedPools = RemovedPools.RemoveAll(name => name != subject),
+    } is var part && part is not { Pools: [], RemovedPools: [], Routed: [], Withdrawn: [] } ? part : this;
+
+    /// <summary>The part of the event that has some of its routes.</summary>
+    internal IpPoolsChanged Narrow(Func<RoutedPrefix, bool> isWanted) =>
+        this with { Pools = [], RemovedPools = [], Routed = [.. Routed.Where(isWanted)], Withdrawn = [.. Withdrawn.Where(isWanted)] };
 
     internal static string NameOf(RoutedPrefix route) =>
         route.Claim is null ? $"{route.Prefix} of PodIPPool {route.Pool}" : $"{route.Prefix.Network} of PodIPClaim {route.Claim}";

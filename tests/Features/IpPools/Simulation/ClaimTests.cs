@@ -1,4 +1,6 @@
 using System.Runtime.CompilerServices;
+using Fabric.Actors;
+using Fabric.IpPools;
 using static Fabric.Simulation.PoolWorld;
 
 namespace Fabric.Simulation;
@@ -29,6 +31,23 @@ public sealed class ClaimTests
             world.AwaitStatus(Claims, "db-0", $"Bound: pod db-0 on node node-0{node}");
             world.AwaitReachable(client, old = next);
         }
+    });
+
+    [Fact]
+    public void Pods_that_start_together_share_commits_and_each_binding_names_its_pod() => Play(world =>
+    {
+        Sandbox[] pods = [.. Enumerable.Range(0, 4).Select(i => world.Schedule($"db-{i}", 0, "db", OfStatefulSet))];
+        world.Pass(5);
+        world.Cluster.Store.Faults = new StoreFaults { SlowestWay = TimeSpan.FromMilliseconds(200) };
+        var bindings = new List<EventEnvelope>();
+        world.Cluster.Appended += append => bindings.AddRange(append.Events.Where(e => e.Event is IpPoolEvent.ClaimBound));
+
+        world.Finish(() => Task.WhenAll(pods.Select(pod => pod.AddAsync())));
+
+        world.AwaitReachable(pods);
+        Assert.Equal(pods.Length, bindings.Count);
+        Assert.InRange(bindings.DistinctBy(e => e.CommitId).Count(), 1, 2);
+        Assert.All(bindings, e => Assert.Equal(((IpPoolEvent.ClaimBound)e.Event!).Pod.ToObjectRef(), e.ObjectRef));
     });
 
     [Theory]

@@ -14,15 +14,14 @@ internal static class ClaimRules
     {
         if (requests.IsEmpty)
             return new Decision.Accepted([], new IpAllocator.Reply.Reserved([]));
-        var (claimed, events, refused) = (ClaimedAddresses(state), new List<IEvent>(), new List<(string, Rejection)>());
+        var (events, refused) = (new List<IEvent>(), new List<(string, Rejection)>());
         var fullPools = new Dictionary<string, Rejection>(StringComparer.Ordinal);
         foreach (var request in requests.Where(request => !state.Claims.ContainsKey(request.Claim)))
         {
-            var (reserved, rejection) = fullPools.TryGetValue(request.Pool, out var full) ? (null, full) : Allocate(state, request, claimed);
+            var (reserved, rejection) = fullPools.TryGetValue(request.Pool, out var full) ? (null, full) : Allocate(state, request);
             if (reserved is not null)
             {
                 events.Add(reserved);
-                claimed.UnionWith(reserved.Addresses);
                 state = IpAllocator.AddClaim(state, reserved);
                 continue;
             }
@@ -41,7 +40,7 @@ internal static class ClaimRules
         {
             if (!bind.MayReserve)
                 return Decision.Reject(RejectionCode.NotConfigured, $"PodIPClaim {key} has no addresses");
-            var (reserved, rejection) = Allocate(state, request, ClaimedAddresses(state));
+            var (reserved, rejection) = Allocate(state, request);
             if (reserved is null)
                 return new Decision.Rejected(rejection!);
             (state, events) = (IpAllocator.AddClaim(state, reserved), [reserved]);
@@ -94,9 +93,7 @@ internal static class ClaimRules
         return [.. claim.Addresses.Select(address => new PoolBlock(new Cidr(address, address.Width), state.Pools[claim.Pool].SubnetOf(address), key))];
     }
 
-    private static HashSet<IpAddress> ClaimedAddresses(Allocations state) => [.. state.Claims.Values.SelectMany(claim => claim.Addresses)];
-
-    private static (IpPoolEvent.ClaimReserved?, Rejection?) Allocate(Allocations state, ClaimRequest request, HashSet<IpAddress> claimed)
+    private static (IpPoolEvent.ClaimReserved?, Rejection?) Allocate(Allocations state, ClaimRequest request)
     {
         if (state.Pools.GetValueOrDefault(request.Pool) is not { } pool)
             return (null, PoolRules.UnknownPoolRejection(request.Pool, PoolAllocation.Persistent));
@@ -106,8 +103,8 @@ internal static class ClaimRules
             return (null, new Rejection(RejectionCode.PoolExhausted, $"the cluster has reached its limit of {MaxClaims} PodIPClaims: delete unused ones"));
         foreach (var address in request.Addresses)
         {
-            var rejection = claimed.Contains(address)
-                ? new Rejection(RejectionCode.AddressInUse, $"{DescribeOwner(state, address, request.Claim)} has it")
+            var rejection = state.ClaimByAddress.TryGetValue(address, out var owner)
+                ? new Rejection(RejectionCode.AddressInUse, $"{DescribeOwner(owner, request.Claim)} has it")
                 : state.AddressSpaceOf(pool).CheckClaim(address, nodeUid: null);
             if (rejection is not null)
                 return (null, rejection with { Message = $"{address} can't be claimed from PodIPPool {pool.Name}: {rejection.Message}; choose another address" });
@@ -115,7 +112,7 @@ internal static class ClaimRules
         var addresses = request.Addresses;
         foreach (var isV6 in pool.Families().Except(addresses.Select(address => address.IsV6)))
         {
-            if (FindFree(state, pool, isV6, claimed) is not { } free)
+            if (FindFree(state, pool, isV6) is not { } free)
             {
                 return (null, new Rejection(RejectionCode.PoolExhausted,
                     $"all {(isV6 ? "IPv6" : "IPv4")} addresses of PodIPPool {pool.Name} are claimed: append a subnet to it, or delete unused claims"));
@@ -128,20 +125,18 @@ internal static class ClaimRules
     /// <summary>Adds an address if the pool has gained an IP family since the claim was made, and has a free one of that family.</summary>
     private static ImmutableArray<IpAddress> WithAllFamilies(Allocations state, IpClaim claim) =>
         claim.Addresses is [var only] && state.Pools[claim.Pool].Families().Contains(!only.IsV6)
-            && FindFree(state, state.Pools[claim.Pool], !only.IsV6, ClaimedAddresses(state)) is { } added
+            && FindFree(state, state.Pools[claim.Pool], !only.IsV6) is { } added
             ? claim.Addresses.Add(added).Sort()
             : claim.Addresses;
 
     /// <summary>Describes the claim that has an address.</summary>
     /// <remarks>A claim in another namespace is not named, because the requester may have no access to that namespace.</remarks>
-    private static string DescribeOwner(Allocations state, IpAddress address, string requester)
-    {
-        var owner = state.Claims.First(claim => claim.Value.Addresses.Contains(address)).Key;
-        return ObservedClaim.ParseKey(owner).Namespace == ObservedClaim.ParseKey(requester).Namespace ? $"PodIPClaim {owner}" : "a claim of another namespace";
-    }
+    private static string DescribeOwner(string owner, string requester) =>
+        ObservedClaim.ParseKey(owner).Namespace == ObservedClaim.ParseKey(requester).Namespace ? $"PodIPClaim {owner}" : "a claim of another namespace";
 
-    private static IpAddress? FindFree(Allocations state, IpPool pool, bool isV6, HashSet<IpAddress> claimed) => pool.Subnets
+    private static IpAddress? FindFree(Allocations state, IpPool pool, bool isV6) => pool.Subnets
         .Where(subnet => subnet.Cidr.IsV6 == isV6)
-        .Select(subnet => new PoolBlock(subnet.Cidr, subnet).NextFit(state.LastClaimed.GetValueOrDefault(subnet.Cidr, subnet.Gateway), claimed.Contains))
+        .Select(subnet => new PoolBlock(subnet.Cidr, subnet)
+            .NextFit(state.LastClaimed.GetValueOrDefault(subnet.Cidr, subnet.Gateway), state.ClaimByAddress.ContainsKey))
         .FirstOrDefault(address => address is not null);
 }

@@ -129,7 +129,7 @@ public sealed class IpAllocator : IReplicatedEntity<Allocations>
         IpPoolEvent.ClaimBound bound =>
             UpdateClaim(state, bound.Claim, claim => claim with { Binding = new ClaimBinding(bound.Node, bound.Pod), Generation = bound.Generation }),
         IpPoolEvent.ClaimUnbound unbound => UpdateClaim(state, unbound.Claim, claim => claim with { Binding = null }),
-        IpPoolEvent.ClaimReleased released => state with { Claims = state.Claims.Remove(released.Claim) },
+        IpPoolEvent.ClaimReleased released => state.WithClaim(released.Claim, null),
         _ => throw new UnreachableException(e.ToString()),
     };
 
@@ -139,17 +139,20 @@ public sealed class IpAllocator : IReplicatedEntity<Allocations>
 
     public IEnumerable<Effect> Resume(Allocations state) => [];
 
-    internal static Allocations AddClaim(Allocations state, IpPoolEvent.ClaimReserved reserved) => state with
+    internal static Allocations AddClaim(Allocations state, IpPoolEvent.ClaimReserved reserved)
     {
         // A claim that gets another owner or IP family stays bound.
-        Claims = state.Claims.SetItem(reserved.Claim, state.Claims.TryGetValue(reserved.Claim, out var existing)
+        var claim = state.Claims.TryGetValue(reserved.Claim, out var existing)
             ? existing with { Pool = reserved.Pool, Addresses = reserved.Addresses, Owner = reserved.Owner }
-            : new IpClaim(reserved.Pool, reserved.Addresses, reserved.Owner)),
-        LastClaimed = state.LastClaimed.SetItems(
-            from subnet in state.Pools.GetValueOrDefault(reserved.Pool)?.Subnets ?? []
-            from address in reserved.Addresses.Where(subnet.Cidr.Contains)
-            select KeyValuePair.Create(subnet.Cidr, address)),
-    };
+            : new IpClaim(reserved.Pool, reserved.Addresses, reserved.Owner);
+        return state.WithClaim(reserved.Claim, claim) with
+        {
+            LastClaimed = state.LastClaimed.SetItems(
+                from subnet in state.Pools.GetValueOrDefault(reserved.Pool)?.Subnets ?? []
+                from address in reserved.Addresses.Where(subnet.Cidr.Contains)
+                select KeyValuePair.Create(subnet.Cidr, address)),
+        };
+    }
 
     private Decision SetPool(Allocations state, Command.SetPool set) => PoolRules.Set(state, set.Pool, set.Used) switch
     {
@@ -158,7 +161,7 @@ public sealed class IpAllocator : IReplicatedEntity<Allocations>
     };
 
     private static Allocations UpdateClaim(Allocations state, string key, Func<IpClaim, IpClaim> change) =>
-        state.Claims.TryGetValue(key, out var claim) ? state with { Claims = state.Claims.SetItem(key, change(claim)) } : state;
+        state.Claims.TryGetValue(key, out var claim) ? state.WithClaim(key, change(claim)) : state;
 
     private static IEnumerable<IEvent> Free(Allocations state, Command.FreeNode free, DateTimeOffset at) =>
     [

@@ -17,6 +17,9 @@ internal sealed class ClaimBinder(
 
     private readonly Dictionary<AttachmentId, (string Claim, PodRef Pod)> _pendingAdds = [];
 
+    /// <summary>Raised when an ADD ends. If it has failed, its claim or its reserved address may be unused now.</summary>
+    public event Action? AddCompleted;
+
     public bool IsOutOfService => node.Current?.HasTaint(NodeObject.OutOfServiceTaint) == true;
 
     /// <param name="mayReserve">Whether a missing claim is created.</param>
@@ -42,7 +45,11 @@ internal sealed class ClaimBinder(
         return (new AddressGrant([.. addresses.Select(address => LocalPools.IdOf(request.Pool, address.IsV6))], addresses, IpClaim.MacOf(key)), null);
     }
 
-    public void OnAddCompleted(AttachmentId attachment) => _pendingAdds.Remove(attachment);
+    public void OnAddCompleted(AttachmentId attachment)
+    {
+        _pendingAdds.Remove(attachment);
+        AddCompleted?.Invoke();
+    }
 
     /// <summary>Records the adoptions of this node's pods, and unbinds the claims whose pods are gone, each in one commit.</summary>
     /// <param name="isStopping">Whether the agent is about to stop, perhaps with its node. A pod without a sandbox then keeps no claim.</param>

@@ -82,7 +82,7 @@ internal sealed class LocalPools(
             return new AskResult.Unavailable("this node is waiting for the cluster's upgrade to be finalized");
         cancellationToken.ThrowIfCancellationRequested();
         cluster.Seed(allocator);
-        var result = await allocator.AskAsync(command, cancellationToken, pod?.ToObjectRef());
+        var result = await allocator.AskMergedAsync(command, pod?.ToObjectRef(), cancellationToken);
         var written = allocator.SequenceNr;
         if (result is AskResult.Replied)
             await routes.Changed.UntilAsync(() => routes.Version >= written, cancellationToken);

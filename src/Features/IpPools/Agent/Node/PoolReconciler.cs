@@ -14,17 +14,22 @@ namespace Fabric.IpPools.Agent;
 /// <summary>Reconciles this node's blocks (CIDRs taken from PodIPPools) and PodIPClaims with the needs of its pods. Lives on the event loop.</summary>
 internal sealed class PoolReconciler(
     LocalPools local, PoolBlockManager blockManager, ClaimBinder claims, AllocationFollower cluster, RouteRecorder routes, PoolWatch poolWatch,
-    LocalBlocks blocks, NodeProjection projection, NodeParameters node, KubernetesLink kubernetes, TimeProvider time, ILogger<PoolReconciler> log) : IAgentPart
+    LocalBlocks blocks, NodeProjection projection, NodeParameters node, KubernetesLink kubernetes, WorkQueues queues, ILogger<PoolReconciler> log) : IAgentPart
 {
     public const string AddressLost = "FabricAddressLost";
 
-    private static readonly TimeSpan s_interval = TimeSpan.FromSeconds(2);
+    /// <summary>The delay of a pass that no pod waits for. It keeps the pass out of the way of a burst of ADDs.</summary>
+    private static readonly TimeSpan s_delay = TimeSpan.FromSeconds(2);
 
-    private readonly AsyncSignal _wake = new();
+    private readonly WorkQueue _queue = queues.Create(new("ip-pool-blocks")
+    {
+        Problem = "this node's blocks and claims of PodIPPools can't be updated; retrying", MinBackoff = s_delay, MaxBackoff = 4 * s_delay,
+    }, log);
+
     private int _portCount;
 
     /// <summary>Why the last pass failed; null if it did not.</summary>
-    public string? Fault { get; private set; }
+    public string? Fault => _queue.Failure?.Message;
 
     private bool IsIdle => projection.State.IpPools.Pools.IsEmpty && !local.All.Any();
 
@@ -32,16 +37,20 @@ internal sealed class PoolReconciler(
     {
         await routes.Changed.UntilAsync(() => routes.HasSynced && !IsIdle, cancellationToken);
         projection.Changed += OnStateChanged;
+        claims.AddCompleted += RequestLater;
         try
         {
-            await TaskGroup.RunAsync(
-                token =>
-                    [routes.Changed.SubscribeAsync(_wake.Set, token), kubernetes.Pods.CacheChanged.SubscribeAsync(_wake.Set, token), ReconcileLoopAsync(token)],
-                cancellationToken);
+            await TaskGroup.RunAsync(token =>
+            [
+                routes.Changed.SubscribeAsync(_queue.Add, token), kubernetes.Pods.CacheChanged.SubscribeAsync(_queue.Add, token),
+                poolWatch.Changed.SubscribeAsync(RequestLater, token), kubernetes.OwnNode.Changed.SubscribeAsync(RequestLater, token),
+                _queue.RunAsync(ReconcileAsync, token),
+            ], cancellationToken);
         }
         finally
         {
             projection.Changed -= OnStateChanged;
+            claims.AddCompleted -= RequestLater;
         }
     }
 
@@ -56,34 +65,32 @@ internal sealed class PoolReconciler(
 
     private List<string> BoundClaims() => [.. LocalRoutes().Select(route => route.Claim).OfType<string>().Distinct()];
 
-    // A DEL may free a claim for which another node waits. After an ADD, the next periodic pass is soon enough.
+    // A DEL may free a claim for which another node waits.
     private void OnStateChanged()
     {
         if (projection.State.Ports.Count < _portCount)
-            _wake.Set();
+            _queue.Add();
+        else
+            RequestLater();
         _portCount = projection.State.Ports.Count;
     }
 
-    private async Task ReconcileLoopAsync(CancellationToken cancellationToken)
+    private void RequestLater() => _queue.AddAfter(s_delay);
+
+    private async ValueTask<WorkResult> ReconcileAsync(CancellationToken cancellationToken)
     {
-        while (true)
+        // The leader would release any block or claim that a removed node allocated.
+        if (projection.State.Removal is not null)
+            return WorkResult.Done;
+        string? fault = null;
+        foreach (var step in Steps(cancellationToken))
         {
-            await (IsIdle ? _wake.WaitAsync(cancellationToken) : _wake.WaitAsync(s_interval, time, cancellationToken));
-            // The leader would release any block or claim that a removed node allocated.
-            if (projection.State.Removal is not null)
-                continue;
-            string? fault = null;
-            foreach (var step in Steps(cancellationToken))
-            {
-                var failure = await step;
-                fault ??= StoreRequest.FailureOf(failure);
-            }
-            if (fault is not null && fault != Fault)
-                log.LogWarning("this node's blocks and claims of PodIPPools can't be updated; retrying: {Reason}", fault);
-            Fault = fault;
-            if (fault is not null)
-                await Task.Delay(s_interval, time, cancellationToken);
+            var failure = await step;
+            fault ??= StoreRequest.FailureOf(failure);
         }
+        // No signal says when an empty block has been unused for long enough to be returned.
+        var hasEmptyBlock = local.All.Any(entry => entry.Block.Claim is null && local.PortsInBlock(entry.Pool, entry.Block.Cidr).Count == 0);
+        return fault is null && hasEmptyBlock ? WorkResult.RequeueAfter(s_delay) : WorkResult.FailedIf(fault);
     }
 
     /// <summary>Starts each step when the previous one was awaited.</summary>
