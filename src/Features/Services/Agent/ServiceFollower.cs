@@ -26,7 +26,9 @@ internal sealed class ServiceFollower : IAgentPart, IStatusSource
     /// <summary>The number of Services processed before yielding to the event loop.</summary>
     private const int ServicesPerBatch = 200;
 
-    private const int MaxReasons = 5;
+    private const string SyncReason = "the cluster's Services have been read";
+
+    private const string JournalProblem = "this node's Services can't be journalled";
 
     private static readonly ObjectQuery ProxiedQuery = new(LabelSelector: ServiceObjectReader.Selector);
 
@@ -40,18 +42,20 @@ internal sealed class ServiceFollower : IAgentPart, IStatusSource
     private readonly Func<CancellationToken, Task<ServiceJournal>> _openJournal;
     private readonly ServiceFaultReporter _faults;
     private readonly KubeProxyRules _kubeProxy;
-    private readonly AsyncSignal _wake = new();
-    private readonly List<string> _reasons = [];
-    private int _omittedReasons;
+    private readonly WorkQueue _updates;
+    private readonly WorkQueue _writes;
+    private readonly BatchPacer _pacer;
+    private FrontendCauses _causes = new();
     private ServiceJournal _journal = null!;
     private ServiceTable _services = new(ServiceState.Empty);
     private Informer<ServiceObject, ServiceDefinition?>? _objects;
     private Informer<EndpointSliceObject, SliceDefinition?>? _slices;
 
+    /// <summary>Whether the last pass has left Services of its batch to the next one.</summary>
+    private bool _isInBatch;
+
     /// <summary>The state last written to the journal.</summary>
     private ServiceState? _recorded;
-
-    private string? _fault;
 
     /// <param name="projection">Must be loaded.</param>
     /// <param name="openJournal">Opens the journal.</param>
@@ -59,10 +63,14 @@ internal sealed class ServiceFollower : IAgentPart, IStatusSource
     /// <param name="jitter">Returns a new random number from 0 to 1 on each call.</param>
     public ServiceFollower(IKubernetesApi api, OwnNode ownNode, NodeOptions options, NodeProjection projection,
         Func<CancellationToken, Task<ServiceJournal>> openJournal,
-        Func<bool> isLeader, TimeProvider time, ILoggerFactory loggers, Func<double> jitter)
+        Func<bool> isLeader, WorkQueues queues, ILoggerFactory loggers, Func<double> jitter)
     {
+        var time = queues.Time;
         (_api, _ownNode, _options, _projection, _openJournal, _time, _log, _jitter) =
             (api, ownNode, options, projection, openJournal, time, loggers.CreateLogger<ServiceFollower>(), jitter);
+        _pacer = new BatchPacer(time);
+        _updates = queues.Create(new("services") { Applies = "Services" });
+        _writes = queues.Create(new("service-journal") { Problem = JournalProblem, MaxBackoff = 2 * JournalInterval }, _log);
         _faults = new ServiceFaultReporter(api, options.NodeName, () => _services.Problems, isLeader, time, loggers.CreateLogger<ServiceFaultReporter>());
         _kubeProxy = new KubeProxyRules(KubeProxyRules.FindCleanupCommands, time, loggers.CreateLogger<KubeProxyRules>());
     }
@@ -80,6 +88,14 @@ internal sealed class ServiceFollower : IAgentPart, IStatusSource
 
     public AgentStatus AddTo(AgentStatus status) => status.WithConditions(Conditions());
 
+    /// <summary>Reports that Open vSwitch has the node's flows.</summary>
+    public void OnReconciled()
+    {
+        _pacer.OnConfirmed(_services.HasChanged);
+        if (_services.HasChanged)
+            _updates.Add();
+    }
+
     /// <summary>Follows the cluster's Services until cancelled.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
@@ -88,7 +104,7 @@ internal sealed class ServiceFollower : IAgentPart, IStatusSource
         {
             await TaskGroup.RunAsync(token =>
             [
-                FollowAsync(token), ReconcileAsync(token), RecordAsync(token), _faults.RunAsync(token),
+                FollowAsync(token), _updates.RunAsync(_ => new(Update()), token), _writes.RunAsync(WriteAsync, token), _faults.RunAsync(token),
                 .. _options.Services == ServiceScope.All ? [_kubeProxy.RunAsync(token)] : Array.Empty<Task>(),
             ], cancellationToken);
         }
@@ -111,75 +127,58 @@ internal sealed class ServiceFollower : IAgentPart, IStatusSource
             var reader = new EndpointSliceReader(_options.NodeName.Value, zone);
             _objects = new(_api, ServiceObject.Resource, ProxiedQuery, ServiceObjectReader.Read, _time, _log, _jitter)
             {
-                OnChanged = (key, service) => OnChanged("Service", key, service is null, () => services.SetService(key.Namespace!, key.Name, service)),
+                OnChanged = (key, service) => services.SetService(key.Namespace!, key.Name, service, ReasonOf("Service", key, service)),
             };
             _slices = new(_api, EndpointSliceObject.Resource, ProxiedQuery, reader.Read, _time, _log, _jitter)
             {
-                OnChanged = (key, slice) => OnChanged("EndpointSlice", key, slice is null, () => services.SetSlice(key.Namespace!, key.Name, slice)),
+                OnChanged = (key, slice) => services.SetSlice(key.Namespace!, key.Name, slice, ReasonOf("EndpointSlice", key, slice)),
             };
             await TaskGroup.RunAsync(token =>
             [
-                _objects.RunAsync(token), _objects.Changed.SubscribeAsync(_wake.Set, token), _slices.RunAsync(token),
-                _slices.Changed.SubscribeAsync(_wake.Set, token), _ownNode.Changed.UntilAsync(() => ZoneOf(_ownNode.Current) != zone, token),
+                _objects.RunAsync(token), _objects.Changed.SubscribeAsync(_updates.Add, token), _slices.RunAsync(token),
+                _slices.Changed.SubscribeAsync(_updates.Add, token), _ownNode.Changed.UntilAsync(() => ZoneOf(_ownNode.Current) != zone, token),
             ], cancellationToken);
         }
     }
 
-    /// <param name="isUnserved">Whether the object was deleted, or exists but is not served: a pod's EndpointSlice remains while the pod is not ready.</param>
-    private void OnChanged(string kind, ObjectKey key, bool isUnserved, Action update)
-    {
-        update();
-        if (_projection.State.Services.HasSynced && _reasons.Count < MaxReasons)
-            _reasons.Add($"{kind} {key} {(isUnserved ? "serves nothing" : "changed")}");
-        else
-            _omittedReasons++;
-    }
+    /// <param name="served">Null if the object was deleted, or is not served: a pod's EndpointSlice remains while the pod is not ready.</param>
+    private string? ReasonOf(string kind, ObjectKey key, object? served) =>
+        _projection.State.Services.HasSynced ? $"{kind} {key} {(served is null ? "serves nothing" : "changed")}" : null;
 
-    private async Task ReconcileAsync(CancellationToken cancellationToken)
+    private WorkResult Update()
     {
-        while (true)
+        if (_objects?.HasSynced != true || _slices?.HasSynced != true || !_services.HasChanged && _projection.State.Services.HasSynced)
+            return WorkResult.Done;
+        if (!_isInBatch && _pacer.Remaining is { Ticks: > 0 } pause)
+            return WorkResult.ContinueAfter(pause);
+        var (began, before, wasMerged) = (_time.GetTimestamp(), _projection.State.Services, _isInBatch || _services.ChangedCount > 1);
+        var state = _services.Update(before, ServicesPerBatch, _causes);
+        state = state.With(_options.Services, state.HasSynced || !_services.HasChanged);
+        _isInBatch = _services.HasChanged;
+        if (!ReferenceEquals(state, before))
         {
-            await _wake.WaitAsync(cancellationToken);
-            while (_objects?.HasSynced == true && _slices?.HasSynced == true && (_services.HasChanged || !_projection.State.Services.HasSynced))
-            {
-                var state = _services.Update(_projection.State.Services, ServicesPerBatch);
-                _projection.SetSlice(state.With(_options.Services, state.HasSynced || !_services.HasChanged));
-                await Task.Yield();
-                cancellationToken.ThrowIfCancellationRequested();
-            }
+            _projection.SetSlice(state);
+            _pacer.OnSent(_time.GetElapsedTime(began), wasMerged);
+            _writes.AddAfter(JournalInterval);
         }
+        return _isInBatch ? WorkResult.ContinueAfter(TimeSpan.Zero) : WorkResult.Done;
     }
 
-    private async Task RecordAsync(CancellationToken cancellationToken)
+    private async ValueTask<WorkResult> WriteAsync(CancellationToken cancellationToken)
     {
-        while (true)
-        {
-            await Task.Delay(JournalInterval, _time, cancellationToken);
-            await WriteAsync(cancellationToken);
-        }
-    }
-
-    private async Task WriteAsync(CancellationToken cancellationToken)
-    {
-        var state = _projection.State.Services;
-        // Changes that arrive during this write, or are not in the state yet, remain as reasons for the next event.
-        var (recordedReasons, omitted) = _services.HasChanged ? (0, 0) : (_reasons.Count, _omittedReasons);
-        var reason = _journal.State.Scope != state.Scope ? $"--services is {state.Scope.ToString().ToLowerInvariant()}"
-            : !_journal.State.HasSynced && state.HasSynced ? "the cluster's Services have been read"
-            : _omittedReasons == 0 ? string.Join("; ", _reasons.Distinct())
-            : $"{string.Join("; ", _reasons.Distinct())}; and {_omittedReasons} more";
-        if (!ReferenceEquals(state, _recorded))
-        {
-            var fault = await _journal.WriteAsync(state, reason, cancellationToken);
-            if (fault is not null && _fault is null)
-                _log.LogWarning("this node's Services can't be journalled: {Reason}", fault);
-            _fault = fault;
-            if (fault is not null)
-                return;
+        var (state, causes) = (_projection.State.Services, _causes);
+        if (ReferenceEquals(state, _recorded))
+            return WorkResult.Done;
+        // Changes that arrive during this write are the causes of the next event.
+        _causes = new();
+        var fault = _journal.State.Scope != state.Scope
+            ? await _journal.WriteAsync(state, $"--services is {state.Scope.ToString().ToLowerInvariant()}", cancellationToken)
+            : await _journal.WriteAsync(state, SyncReason, cancellationToken, _journal.State.HasSynced ? causes : null);
+        if (fault is null)
             _recorded = state;
-        }
-        _reasons.RemoveRange(0, recordedReasons);
-        _omittedReasons -= omitted;
+        else
+            _causes.Restore(causes);
+        return WorkResult.FailedIf(fault);
     }
 
     private IEnumerable<string> Conditions()
@@ -191,8 +190,8 @@ internal sealed class ServiceFollower : IAgentPart, IStatusSource
             yield return $"Services may be stale: {fault.Reason}";
         else if (!_projection.State.Services.HasSynced)
             yield return "the cluster's Services have not been read yet";
-        if (_fault is not null)
-            yield return $"this node's Services can't be journalled: {_fault}";
+        if (_writes.Failure is { } failure)
+            yield return $"{JournalProblem}: {failure.Message}";
         if (_kubeProxy.Fault is { } rules)
             yield return rules;
     }

@@ -33,9 +33,11 @@ internal sealed class ServiceJournal(FeatureJournalWriter writer) : IAsyncDispos
 
     /// <summary>Records the node's Service state.</summary>
     /// <param name="reason">What has changed since the last call, as a sentence.</param>
+    /// <param name="causes">The frontends that have causes here get these instead.</param>
     /// <returns>Null on success; otherwise why the write is incomplete.</returns>
-    public Task<string?> WriteAsync(ServiceState state, string reason, CancellationToken cancellationToken) =>
-        writer.WriteAsync(recorded => state.EventsSince((ServiceState)recorded, reason), cancellationToken);
+    public Task<string?> WriteAsync(ServiceState state, string reason, CancellationToken cancellationToken, FrontendCauses? causes = null) =>
+        writer.WriteAsync(recorded => state.EventsSince((ServiceState)recorded, reason)
+            .Select(e => causes is null ? e : e.WithCauses(id => causes.Of(id).DefaultIfEmpty(reason))), cancellationToken);
 
     public ValueTask DisposeAsync() => writer.DisposeAsync();
 }

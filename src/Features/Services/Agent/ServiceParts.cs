@@ -21,7 +21,9 @@ internal static class ServiceParts
         .AddPart(s =>
         {
             var cluster = s.GetRequiredService<ClusterLink>();
-            return s.Create<ServiceFollower>((Func<bool>)(() => cluster.IsLeader));
+            var follower = s.Create<ServiceFollower>((Func<bool>)(() => cluster.IsLeader));
+            s.GetRequiredService<Reconciler>().Reconciled += follower.OnReconciled;
+            return follower;
         })
         .AddSingleton<IAdminRoutes>(s =>
         {

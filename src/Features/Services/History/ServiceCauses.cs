@@ -15,7 +15,8 @@ internal static class ServiceCauses
         var changes = Describe("no longer serves", "no longer serve", before.Where(b => after.All(a => !IsSame(a, b))))
             .Concat(Describe("serves now", "serve now", after.Where(a => before.All(b => !IsSame(a, b)))));
         var link = CauseLink.Of(flip.Event);
-        return new CauseChain([link with { Text = string.Join(": ", [e.Reason, .. changes]) }], null);
+        var reason = (flip.After.Service ?? flip.Before.Service)?.Frontend.Id is { } id ? e.Narrow(id).Reason : e.Reason;
+        return new CauseChain([link with { Text = string.Join(": ", [reason, .. changes]) }], null);
 
         IEnumerable<string> Describe(string singular, string plural, IEnumerable<ServiceEndpoint> endpoints)
         {

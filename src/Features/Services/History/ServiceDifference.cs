@@ -69,9 +69,11 @@ internal sealed class ServiceDifference : IJournalDiffSource
         {
             if (e.Ordering <= after || unexplained.Count == 0)
                 break;
-            var cause = CauseLink.Of(e);
             foreach (var subject in TakeExplained(unexplained, (ServicesChanged)e.Event))
+            {
+                var cause = CauseLink.Of(e.Narrow(subject));
                 causes[subject] = new CauseEntry(cause.Ordering, cause.Time, cause.Entity, cause.Text, cause.Correlation, cause.Object);
+            }
         }
         return causes;
     }

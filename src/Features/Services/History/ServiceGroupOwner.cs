@@ -24,7 +24,8 @@ internal sealed class ServiceGroupOwner : IGroupOwner
         var changes = services is null ? [] : await ServiceHistory.LastChangesAsync(services, services.Extent.LastOrdering, frontends, cancellationToken);
         return changes.ToDictionary(
             EventReference (change) => new FrontendChanged(change.Key),
-            change => EventEntries.Of(change.Value.Envelope, ServiceEvents.Catalog, withPayload: false));
+            change => EventEntries.Of(
+                change.Value.Envelope with { Event = ((ServicesChanged)change.Value.Event).Narrow(change.Key) }, ServiceEvents.Catalog, withPayload: false));
     }
 }
 

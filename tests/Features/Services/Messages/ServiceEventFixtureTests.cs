@@ -40,6 +40,7 @@ public sealed class ServiceEventFixtureTests
     private static readonly Dictionary<string, ServicesChanged> s_samples = new(StringComparer.Ordinal)
     {
         ["services-changed-1"] = Sample,
+        ["services-changed-1.batch"] = new ServicesChanged("", [], [4, 5, 6], []).WithCauses(id => [$"Service shop/{(id == 4 ? "db" : "web")} serves nothing"]),
         ["services-changed-1.remote"] = new("EndpointSlice shop/dns-7kq4z changed",
             [Sample.Frontends[1] with { InternalPolicy = TrafficPolicy.Local, HasOnlyRemoteEndpoints = true }], [], []),
     };

@@ -44,6 +44,28 @@ public sealed class ServiceFollowerTests
     });
 
     [Fact]
+    public void A_batch_names_the_object_behind_each_Service_and_then_nothing_wakes_the_follower() => ServiceNode.Run(async node =>
+    {
+        PutAll("10.244.1.5");
+        await node.SettleAsync();
+        PutAll("10.244.1.6");
+        await node.SettleAsync();
+
+        var batch = (await node.JournalledAsync())[^1];
+        Assert.Equal(20, batch.Endpoints.Length);
+        Assert.All(node.State.Frontends, f => Assert.Equal($"EndpointSlice default/{f.Name} changed", batch.Narrow($"{f.Id} 10.244.1.6:8080").Describe()));
+        var passes = node.Queues.GetStatus().Sum(queue => queue.Completed);
+        await node.PassAsync(TimeSpan.FromSeconds(30));
+        Assert.Equal(passes, node.Queues.GetStatus().Sum(queue => queue.Completed));
+
+        void PutAll(string endpoint)
+        {
+            for (var i = 1; i <= 20; i++)
+                node.Put($"s{i}", $"10.96.0.{i}", $"{{addresses: [{endpoint}]}}");
+        }
+    });
+
+    [Fact]
     public void A_pod_that_is_not_ready_is_not_called_gone() => ServiceNode.Run(async node =>
     {
         node.Put("web", "10.96.0.10", "{addresses: [10.244.1.5]}");
@@ -96,9 +118,8 @@ public sealed class ServiceFollowerTests
         var names = node.State.Frontends.ToDictionary(f => f.Id, f => f.Name);
         var events = (await node.JournalledAsync()).SkipWhile(e => e.Frontends.IsEmpty).ToList();
         Assert.True(events.Count > 50);
-        Assert.All(events, e => Assert.All(e.Frontends.Select(f => f.Id).Concat(e.Endpoints.Select(c => c.Id)), id => Assert.True(
-            e.Reason.Contains($" default/{names[id]} changed", StringComparison.Ordinal)
-                || e.Reason.EndsWith(" more", StringComparison.Ordinal), $"{names[id]}: {e.Reason}")));
+        Assert.All(events, e => Assert.All(e.Frontends.Select(f => f.Id).Concat(e.Endpoints.Select(c => c.Id)), id => Assert.All(
+            e.Narrow(id).Reason.Split("; "), reason => Assert.EndsWith($" default/{names[id]} changed", reason, StringComparison.Ordinal))));
     });
 
     [Fact]

@@ -27,6 +27,7 @@ internal sealed class ServiceNode
         Disk = new FaultyJournal(
             _journal, seed: 1, JournalFaults.None, (delay, cancellationToken) => new ValueTask(Task.Delay(delay, time, cancellationToken)));
         Api = new ObservedApi(time);
+        Queues = new WorkQueues(time);
     }
 
     public static NodeOptions Options { get; } = SampleOptions.Parameters("node-a").Options with { Services = ServiceScope.Pods };
@@ -35,6 +36,8 @@ internal sealed class ServiceNode
 
     /// <summary>By which the agent writes its journal.</summary>
     public FaultyJournal Disk { get; }
+
+    public WorkQueues Queues { get; }
 
     public ServiceFollower Follower { get; private set; } = null!;
 
@@ -77,7 +80,7 @@ internal sealed class ServiceNode
         _host = HostOf(++_incarnation, Fold.Clock, _time);
         Follower = new ServiceFollower(Api.Api, own, Options, Fold,
             cancellationToken => ServiceJournal.ReadAsync(Disk, Options, _host, Fold.Clock, cancellationToken),
-            () => true, _time, Api.Loggers, () => 0);
+            () => true, Queues, Api.Loggers, () => 0);
         await Follower.LoadAsync(default);
         _ending = new CancellationTokenSource();
         _running = Task.WhenAll(own.RunAsync(_ending.Token), Follower.RunAsync(_ending.Token));

@@ -17,9 +17,14 @@ public sealed class ServiceTable
     /// <summary>The Services that may differ from the state, in the order in which they changed.</summary>
     private readonly Queue<ServiceEntry> _changed = [];
 
-    private readonly HashSet<ServiceEntry> _queued = [];
+    /// <summary>The object changes behind each of them.</summary>
+    private readonly Dictionary<ServiceEntry, ImmutableArray<string>> _queued = [];
+
     private readonly SortedDictionary<string, ImmutableArray<ServiceProblem>> _problems = new(StringComparer.Ordinal);
     private uint _lastId;
+
+    /// <summary>The object change that is being set. It may affect other Services too, which lose or gain an address.</summary>
+    private string? _reason;
 
     /// <param name="state">The node's previous Service state. Its frontends keep their ids.</param>
     public ServiceTable(ServiceState state)
@@ -38,15 +43,19 @@ public sealed class ServiceTable
     public IReadOnlyDictionary<string, ImmutableArray<ServiceProblem>> Problems => _problems;
 
     /// <param name="definition">Null: it is gone, or nodes do not serve it.</param>
-    public void SetService(string ns, string name, ServiceDefinition? definition)
+    /// <param name="reason">The change as a sentence, for the history.</param>
+    public void SetService(string ns, string name, ServiceDefinition? definition, string? reason = null)
     {
+        _reason = reason;
         var service = GetOrAddEntry(ns, name);
         Reclaim(service, () => service.Definition = definition);
     }
 
     /// <param name="definition">Null: it was deleted, or has no usable endpoint.</param>
-    public void SetSlice(string ns, string slice, SliceDefinition? definition)
+    /// <param name="reason">The change as a sentence, for the history.</param>
+    public void SetSlice(string ns, string slice, SliceDefinition? definition, string? reason = null)
     {
+        _reason = reason;
         if (_serviceOf.Remove((ns, slice), out var before) && before != definition?.Service)
         {
             var old = GetOrAddEntry(ns, before);
@@ -62,22 +71,27 @@ public sealed class ServiceTable
     /// <summary>Whether <see cref="Update"/> has something to do.</summary>
     public bool HasChanged => _changed.Count > 0;
 
+    /// <summary>The number of Services that wait for <see cref="Update"/>.</summary>
+    public int ChangedCount => _changed.Count;
+
     /// <summary>Brings the node's state up to date.</summary>
     /// <param name="state">The state that the last call returned.</param>
     /// <param name="maxServices">The maximum number of Services to process, because the event loop has other work too. The rest wait for the next call.</param>
+    /// <param name="causes">Receives the object changes behind each frontend that is added, changed or removed.</param>
     /// <returns>The same state if nothing differs.</returns>
-    public ServiceState Update(ServiceState state, int maxServices = int.MaxValue)
+    public ServiceState Update(ServiceState state, int maxServices = int.MaxValue, FrontendCauses? causes = null)
     {
         var (changed, removed) = (ImmutableArray.CreateBuilder<ServiceFrontend>(), ImmutableArray.CreateBuilder<uint>());
         while (maxServices-- > 0 && _changed.TryDequeue(out var service))
         {
-            _queued.Remove(service);
+            _queued.Remove(service, out var reasons);
             var wanted = service.Frontends(_claims).ToDictionary(FrontendKey.Of);
             foreach (var stale in service.Ids.Where(assigned => !wanted.ContainsKey(assigned.Key)).ToList())
             {
                 service.Ids.Remove(stale);
                 _ids.Remove(stale.Id);
                 removed.Add(stale.Id);
+                causes?.Add(stale.Id, reasons);
             }
             foreach (var (key, frontend) in wanted)
             {
@@ -85,8 +99,10 @@ public sealed class ServiceTable
                 if (id == 0)
                     service.Ids.Add((key, id = NextId()));
                 var updated = frontend with { Id = id };
-                if (!updated.Equals(state.Find(id)))
-                    changed.Add(updated);
+                if (updated.Equals(state.Find(id)))
+                    continue;
+                changed.Add(updated);
+                causes?.Add(id, reasons);
             }
             FinishUpdate(service);
         }
@@ -142,7 +158,9 @@ public sealed class ServiceTable
 
     private void MarkDirty(ServiceEntry service)
     {
-        if (_queued.Add(service))
+        if (_queued.TryAdd(service, []))
             _changed.Enqueue(service);
+        if (_reason is not null)
+            _queued[service] = FrontendCauses.Merge(_queued[service], [_reason]);
     }
 }
