@@ -88,7 +88,8 @@ public sealed class CauseFinder(NodeHistory history)
             ? await FollowAsync(programmed, Narrow, cancellationToken)
             : (await FollowAsync(ownerEvent, Narrow, cancellationToken)).Prepend(programmed);
 
-        IEvent Narrow(IEvent batch) => feature?.NarrowToFlow(batch, flow) ?? batch;
+        IEvent Narrow(IEvent batch) => feature?.NarrowToFlow(batch, flow) is { } part && !ReferenceEquals(part, batch) ? part
+            : ((IBatchEvent)batch).Narrow($"{owner}");
     }
 
     /// <summary>Finds the event that an entity's flows derive from: the one that interned the text of its <see cref="CookieCause"/>.</summary>

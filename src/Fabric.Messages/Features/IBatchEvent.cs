@@ -6,7 +6,7 @@ namespace Fabric.Messages;
 public interface IBatchEvent : IEvent
 {
     /// <summary>The part of the event that concerns one item, with only the objects behind that part as its reason. It is for display.</summary>
-    /// <param name="subject">A pod as <c>namespace/name</c>, or another item as <c>fabric diff</c> names it.</param>
+    /// <param name="subject">A pod as <c>namespace/name</c>, a flow's owner, or another item as <c>fabric diff</c> names it.</param>
     IEvent Narrow(string subject);
 }
 

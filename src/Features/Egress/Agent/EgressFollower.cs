@@ -14,15 +14,24 @@ namespace Fabric.Egress.Agent;
 /// </remarks>
 /// <param name="projection">Must be loaded.</param>
 public sealed class EgressFollower(
-    IEgressSource cluster, PodLabels pods, NodeProjection projection, IEntityHost host, NodeName node, TimeProvider time, ILogger<EgressFollower> log)
+    IEgressSource cluster, PodLabels pods, NodeProjection projection, IEntityHost host, NodeName node, WorkQueues queues, ILogger<EgressFollower> log)
     : IAgentPart
 {
-    private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
+    /// <summary>A new object takes an event in each of three streams: its number, its address and its node.</summary>
+    private const int MaxEventsOfOneChange = 3;
+
+    private static readonly WorkQueueOptions s_queueOptions = new("egress-ips")
+    {
+        Applies = "egress IPs", Problem = "the egress IPs of this node's pods can't be journalled, so the previous ones stay in effect",
+        MaxBackoff = TimeSpan.FromSeconds(2),
+    };
 
     private readonly SliceWriter<EgressState, EgressChanged> _journal =
         new(host, projection, EgressChanged.Stream(node), (e, source, number) => e with { Source = source, SequenceNr = number });
 
-    private readonly AsyncSignal _wake = new();
+    private readonly WorkQueue _queue = queues.Create(s_queueOptions, log);
+    private readonly BatchPacer _pacer = new(queues.Time);
+    private readonly EgressEvaluator _evaluator = new(pods);
 
     /// <summary>Pods whose egress path changes as soon as the flows are updated.</summary>
     private readonly Queue<(long Ordering, ImmutableArray<IpAddress> Addresses)> _moved = [];
@@ -30,7 +39,14 @@ public sealed class EgressFollower(
     /// <summary>Pods that have been warned that their egress object has no effect on them.</summary>
     private readonly HashSet<PodEgress> _warnedPods = [];
 
-    private string? _fault;
+    /// <summary>The node's ports at the last pass, and whether labels have changed since. Changes of pods are not delayed by the pacer.</summary>
+    private (object? Ports, bool HaveLabelsChanged) _podsSeen;
+
+    /// <summary>The number of the cluster's changes at the last pass.</summary>
+    private long _clusterChanges;
+
+    /// <summary>The journal position of the last batch, until its flows are confirmed.</summary>
+    private long? _unconfirmedOrdering;
 
     /// <summary>Receives the addresses of pods whose outbound conntrack entries must be deleted.</summary>
     /// <remarks>The host translates a connection only once. If its entry were deleted before the flows change, the next packet would recreate it.</remarks>
@@ -44,55 +60,88 @@ public sealed class EgressFollower(
     {
         while (_moved.TryPeek(out var next) && next.Ordering <= ordering)
             OnPodsMoved(_moved.Dequeue().Addresses);
+        if (!(_unconfirmedOrdering <= ordering))
+            return;
+        _unconfirmedOrdering = null;
+        _pacer.OnConfirmed(hasBacklog: false);
+        _queue.Add();
     }
 
     public async Task RunAsync(CancellationToken cancellationToken)
     {
-        projection.Changed += _wake.Set;
+        projection.Changed += OnStateChanged;
         try
         {
-            await TaskGroup.RunAsync(
-                token => [pods.RunAsync(_wake.Set, token), cluster.Changes.SubscribeAsync(_wake.Set, token), ReconcileAsync(token)], cancellationToken);
+            await TaskGroup.RunAsync(token =>
+                [pods.RunAsync(OnLabelsChanged, token), cluster.Changes.SubscribeAsync(_queue.Add, token), _queue.RunAsync(_ => ReconcileAsync(), token)],
+                cancellationToken);
         }
         finally
         {
-            projection.Changed -= _wake.Set;
+            projection.Changed -= OnStateChanged;
         }
     }
 
-    private async Task ReconcileAsync(CancellationToken cancellationToken)
+    private bool HavePodsChanged => _podsSeen.HaveLabelsChanged || !ReferenceEquals(_podsSeen.Ports, projection.State.Ports);
+
+    private void OnStateChanged()
     {
-        while (true)
+        if (HavePodsChanged)
+            _queue.Add();
+    }
+
+    private void OnLabelsChanged()
+    {
+        _podsSeen.HaveLabelsChanged = true;
+        _queue.Add();
+    }
+
+    private async ValueTask<WorkResult> ReconcileAsync()
+    {
+        // A pass costs much the same for one changed object as for all, and the cluster's streams deliver a burst event by event.
+        if (!HavePodsChanged && _pacer.Remaining is { Ticks: > 0 } pause)
+            return WorkResult.ContinueAfter(pause);
+        var (began, isBurst) = (queues.Time.GetTimestamp(), cluster.Changes.Count - _clusterChanges > MaxEventsOfOneChange);
+        (_podsSeen, _clusterChanges) = ((projection.State.Ports, false), cluster.Changes.Count);
+        // Until the cluster's streams have been read completely, unread objects would look deleted.
+        if (cluster.Read() is not { } objects)
+            return WorkResult.Done;
+        // Skip the work while there is no egress object, because every CNI ADD gets here. A failed write may have journalled one, though.
+        if (objects.All.IsEmpty && _journal.State.IsEmpty && !_journal.HasUnconfirmedWrite)
         {
-            await _wake.WaitAsync(cancellationToken);
-            // Until the cluster's streams have been read completely, unread objects would look deleted.
-            if (cluster.Read() is not { } objects)
-                continue;
-            // Skip the work while there is no egress object, because every node event gets here, including those of a CNI ADD.
-            // Don't skip it after a failed write, which may still have reached the journal.
-            if (objects.All.IsEmpty && _journal.State.IsEmpty && _fault is null)
-            {
-                pods.SetNeededPods([]);
-                continue;
-            }
-            var (before, attached, virtualOnly) = (_journal.State, DefaultNetworkPods(), VirtualNetworkOnlyPods());
-            pods.SetNeededPods(objects.All.IsEmpty ? [] : [.. attached, .. virtualOnly]);
-            WarnPodsWithoutRoute(virtualOnly, objects.All);
-            // Once an egress object is journalled, pods with unknown labels lose their egress traffic. So delay the first one until all labels are known.
-            // Meanwhile the pods keep using this node's address.
-            if (_journal.State.IsEmpty && !objects.All.IsEmpty && !pods.HasLabelsFor(attached))
-                continue;
-            var fault = await _journal.WriteAsync(
-                state => EgressEvaluator.ComputeChange(state, objects, attached, pods) is { IsEmpty: false } change ? [change] : []);
-            if (fault is not null && _fault is null)
-                log.LogWarning("the egress IPs of this node's pods can't be journalled, so the previous ones stay in effect: {Reason}", fault);
-            _fault = fault;
-            QueueMovedPods(before, _journal.State);
-            if (fault is null)
-                continue;
-            await Task.Delay(RetryAfter, time, cancellationToken);
-            _wake.Set();
+            SetNeededPods([]);
+            return WorkResult.Done;
         }
+        var (before, attached, virtualOnly) = (_journal.State, DefaultNetworkPods(), VirtualNetworkOnlyPods());
+        SetNeededPods(objects.All.IsEmpty ? [] : [.. attached, .. virtualOnly]);
+        WarnPodsWithoutRoute(virtualOnly, objects.All);
+        // Once an egress object is journalled, pods with unknown labels lose their egress traffic. So delay the first one until all labels are known.
+        // Meanwhile the pods keep using this node's address.
+        if (_journal.State.IsEmpty && !objects.All.IsEmpty && !pods.HasLabelsFor(attached))
+            return WorkResult.ContinueAfter(s_queueOptions.MaxBackoff);
+        var fault = await _journal.WriteAsync(state => _evaluator.ComputeChange(state, objects, attached) is { IsEmpty: false } change ? [change] : []);
+        _evaluator.OnRecorded(fault is null ? objects.All : default);
+        QueueMovedPods(before, _journal.State);
+        if (fault is null)
+            Pace(queues.Time.GetElapsedTime(began), isBurst, hasWritten: !ReferenceEquals(before, _journal.State));
+        return WorkResult.FailedIf(fault);
+    }
+
+    private void Pace(TimeSpan cost, bool isBurst, bool hasWritten)
+    {
+        if (hasWritten)
+            _unconfirmedOrdering = projection.Journal.LastOrdering;
+        else if (_unconfirmedOrdering is not null)
+            return;
+        _pacer.OnSent(cost, wasMerged: isBurst || !hasWritten);
+        if (!hasWritten)
+            _pacer.OnConfirmed(hasBacklog: false);
+    }
+
+    private void SetNeededPods(ImmutableArray<PodRef> needed)
+    {
+        pods.SetNeededPods(needed);
+        _evaluator.Retain(needed);
     }
 
     /// <summary>The pods on the default network.</summary>
@@ -111,7 +160,7 @@ public sealed class EgressFollower(
     private void WarnPodsWithoutRoute(ImmutableArray<PodRef> virtualOnly, ImmutableArray<EgressObject> objects)
     {
         _warnedPods.RemoveWhere(t => !virtualOnly.Contains(t.Pod));
-        foreach (var pod in virtualOnly.Select(p => EgressEvaluator.Evaluate(p, objects, pods)).OfType<PodEgress>()
+        foreach (var pod in virtualOnly.Select(p => _evaluator.Evaluate(p, objects)).OfType<PodEgress>()
             .Where(p => p.Number is not null && _warnedPods.Add(p)))
         {
             OnNoEgressRoute(pod.Pod,

@@ -29,7 +29,7 @@ internal static class EgressParts
     {
         var reconciler = s.GetRequiredService<Reconciler>();
         var egress = new EgressFollower(s.Create<ClusterEgress>(), s.Create<PodLabels>(), s.GetRequiredService<NodeProjection>(),
-            s.GetRequiredService<IEntityHost>(), s.GetRequiredService<NodeOptions>().NodeName, s.GetRequiredService<TimeProvider>(),
+            s.GetRequiredService<IEntityHost>(), s.GetRequiredService<NodeOptions>().NodeName, s.GetRequiredService<WorkQueues>(),
             s.GetLogger<EgressFollower>())
         {
             OnPodsMoved = s.GetRequiredService<IKernel>().FlushOutboundConnections,

@@ -19,10 +19,11 @@ internal sealed class EgressRedirector(NodeName self, IEgressSource cluster, Clu
         while (true)
         {
             var version = cluster.Changes.Count;
-            var localIps = (cluster.Read()?.All ?? [])
+            // Reading the egress objects is the expensive part, and rarely needed.
+            var absent = link.AbsentMembers.ToList();
+            var localIps = (absent.Count == 0 ? [] : cluster.Read()?.All ?? [])
                 .SelectMany(o => o.Path.EgressIps.Where(e => e.Node == self).Select(e => (o.Path.Number, e.Address.IsV6))).ToList();
-            var absent = localIps.Count == 0 ? [] : link.AbsentMembers.ToList();
-            if (absent.Count == 0)
+            if (localIps.Count == 0)
             {
                 await cluster.Changes.WaitAsync(version, cancellationToken);
                 continue;

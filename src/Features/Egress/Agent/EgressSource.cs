@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Fabric.Actors;
 using Fabric.Agent.Cluster;
 using Fabric.Kubernetes.Pods;
+using Fabric.VirtualIps;
 using Fabric.VirtualIps.Agent;
 
 namespace Fabric.Egress.Agent;
@@ -12,7 +13,7 @@ public interface IEgressSource
     /// <summary>Raised after each change of the result of <see cref="Read"/>.</summary>
     ChangeSignal Changes { get; }
 
-    /// <summary>All egress objects; null until they have been read.</summary>
+    /// <summary>All egress objects; null until they have been read. It is the same instance until something changes.</summary>
     EgressObjects? Read();
 }
 
@@ -20,6 +21,9 @@ public interface IEgressSource
 internal sealed class ClusterEgress(StreamFollower<Egresses.State> stream, ClusterAssignments cluster) : IEgressSource
 {
     private static readonly EgressObjects s_none = new([], []);
+
+    private ((object, object, object)? Inputs, EgressObjects Result) _last = (null, s_none);
+    private Dictionary<string, PodScope> _scopes = [];
 
     public ChangeSignal Changes => cluster.Changes;
 
@@ -29,6 +33,17 @@ internal sealed class ClusterEgress(StreamFollower<Egresses.State> stream, Clust
             return null;
         if (egresses.Objects.IsEmpty)
             return s_none;
+        (object, object, object) inputs = (egresses.Objects, addresses.Allocations, assignments.ByAddress);
+        if (_last.Inputs != inputs)
+            _last = (inputs, Combine(egresses, addresses, assignments));
+        return _last.Result;
+    }
+
+    private EgressObjects Combine(Egresses.State egresses, ClusterAddresses.State addresses, AddressAssignments.State assignments)
+    {
+        var (parsed, uids) = (_scopes, egresses.Objects.Values.Select(o => o.Uid).ToHashSet(StringComparer.Ordinal));
+        _scopes = egresses.Objects.Values.Select(o => o.Pods).Distinct(StringComparer.Ordinal)
+            .ToDictionary(text => text, text => parsed.GetValueOrDefault(text) ?? SelectorText.ReadScope(text), StringComparer.Ordinal);
         var addressesByUid = addresses.Allocations.SelectMany(h => h.Value.Select(use => (use.Owner.Uid, Address: h.Key)))
             .ToLookup(h => h.Uid, h => h.Address, StringComparer.Ordinal);
         return new EgressObjects(
@@ -36,7 +51,7 @@ internal sealed class ClusterEgress(StreamFollower<Egresses.State> stream, Clust
             .. egresses.Objects.Values.Select(o => new EgressObject(
                 new EgressPath(o.Number, o.Name,
                     [.. addressesByUid[o.Uid].Select(a => new EgressIpAssignment(a, assignments.ByAddress.GetValueOrDefault(a)?.Node))]),
-                SelectorText.ReadScope(o.Pods), o.Since)),
-        ], [.. addresses.Allocations.Where(h => !h.Value.Any(use => egresses.Find(use.Owner.Uid) is not null)).Select(h => h.Key)]);
+                _scopes[o.Pods], o.Since)),
+        ], [.. addresses.Allocations.Where(h => !h.Value.Any(use => uids.Contains(use.Owner.Uid))).Select(h => h.Key)]);
     }
 }

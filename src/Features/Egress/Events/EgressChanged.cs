@@ -16,13 +16,18 @@ public sealed record EgressChanged(
     [property: JsonPropertyName("ways")] ImmutableArray<EgressPath> Paths,
     [property: JsonPropertyName("removedWays")] ImmutableArray<EgressNumber> RemovedPaths,
     ImmutableArray<PodEgress> Pods,
-    [property: Redact(Sensitive.PodKey), JsonPropertyName("freedPods")] ImmutableArray<string> RemovedPods) : FeatureEvent, IInterningEvent, IPodEvent
+    [property: Redact(Sensitive.PodKey), JsonPropertyName("freedPods")] ImmutableArray<string> RemovedPods)
+    : FeatureEvent, IInterningEvent, IPodEvent, IBatchEvent
 {
     /// <summary>
     /// All allocated LoadBalancer IPs, sorted. They are not external destinations, and the pod's own node forwards to them. Null if unchanged.
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public ImmutableArray<IpAddress>? Services { get; init; }
+
+    /// <summary>What each object changed, if there are several; else null. <see cref="Reason"/> then names the first few. Earlier releases ignore it.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public ImmutableArray<EgressChangeCause>? Causes { get; init; }
 
     /// <summary>The kind of the stream that these events belong to.</summary>
     public const string StreamKind = "node-egress";
@@ -39,14 +44,41 @@ public sealed record EgressChanged(
 
     public override string Summarize()
     {
-        var details = Paths.Select(path => path.ToString()).ToList();
+        List<string> details = Paths.IsEmpty ? [] : [JoinTruncated(Paths, "; ")];
         if (Pods.Length + RemovedPods.Length is > 0 and var pods)
             details.Add(string.Create(CultureInfo.InvariantCulture, $"{pods} pod{(pods == 1 ? "" : "s")}"));
         return details.Count == 0 ? Reason : $"{Reason}: {string.Join("; ", details)}";
     }
 
     public bool IsAbout(string pod) => Pods.Any(p => p.Key == pod) || RemovedPods.Contains(pod);
+
+    /// <param name="causes">Empty keeps the reason.</param>
+    public EgressChanged WithCauses(ImmutableArray<EgressChangeCause> causes) => causes.IsEmpty ? this
+        : this with { Reason = BatchReason.Of([.. causes.Select(cause => cause.Reason)]), Causes = causes.Length > 1 ? causes : null };
+
+    /// <param name="subject">A pod, or an EgressAddress as <c>NAME#NUMBER</c> or as its <see cref="EgressPath.Owner"/>.</param>
+    public IEvent Narrow(string subject)
+    {
+        var number = EgressNumber.TryParse(subject.AsSpan(subject.LastIndexOf('#') + 1), null, out var parsed) ? parsed
+            : Paths.FirstOrDefault(path => path.Owner.Value == subject)?.Number;
+        if (Causes?.FirstOrDefault(cause => number is null ? cause.Pods.Contains(subject) : cause.Number == number) is not { } found)
+            return this;
+        return WithCauses([found]) with
+        {
+            Paths = [.. Paths.Where(path => path.Number == found.Number)], RemovedPaths = [.. RemovedPaths.Where(removed => removed == found.Number)],
+            Pods = [.. Pods.Where(pod => found.Pods.Contains(pod.Key))], RemovedPods = [.. RemovedPods.Where(found.Pods.Contains)], Services = null,
+        };
+    }
 }
+
+/// <summary>One of the object changes that an <see cref="EgressChanged"/> merges.</summary>
+/// <param name="Reason">The object's change, as a sentence.</param>
+/// <param name="Number">The changed EgressAddress; null if the object is a pod.</param>
+/// <param name="Pods">The keys of the pods whose egress settings it changed.</param>
+public sealed record EgressChangeCause(
+    [property: Redact(Sensitive.Description), JsonPropertyName("because")] string Reason,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] EgressNumber? Number,
+    [property: Redact(Sensitive.PodKey)] ImmutableArray<string> Pods);
 
 /// <summary>Where the traffic of the pods that an EgressAddress selects leaves the cluster.</summary>
 /// <param name="Name">The object's name.</param>

@@ -9,6 +9,8 @@ internal sealed class EgressEventSamples : IEventSamples
     {
         ["cluster-event-observed-1.egress"] = Egress(),
         ["egress-changed-1"] = Egress(),
+        ["egress-changed-1.batch"] = Egress().WithCauses(
+            [new("EgressAddress billing changed", new EgressNumber(7), ["default/web-0"]), new("Pod default/db-0 changed", null, ["default/db-0"])]),
         ["egress-changed-1.predecessor"] = Egress() with
         {
             Pods =

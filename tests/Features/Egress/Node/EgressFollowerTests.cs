@@ -1,4 +1,5 @@
 using Fabric.Actors;
+using Fabric.Agent.Base;
 using Fabric.Egress;
 using Fabric.Messages;
 
@@ -29,6 +30,45 @@ public sealed class EgressFollowerTests
     });
 
     [Fact]
+    public void A_batch_names_the_object_behind_each_change() => EgressNode.Run(async node =>
+    {
+        node.Attach(node.PutPod("web", "app: web"), 3);
+        node.Attach(node.PutPod("db", "app: db"), 4);
+        node.Put("old", 1, "pods app=db in namespace default");
+        node.Put("moved", 2, "pods app=other in namespace default");
+        await node.SettleAsync();
+
+        node.Delete("old");
+        node.Put("moved", 2, "pods app=web in namespace default");
+        for (var number = 10; number < 20; number++)
+            node.Put($"new{number}", number, "pods app=other in namespace default");
+        await node.SettleAsync();
+
+        Assert.Equal(2, node.Written.Count);
+        Assert.Equal("EgressAddress moved changed: 1 pod", Narrow("default/web"));
+        Assert.Equal("EgressAddress old was deleted: 1 pod", Narrow("default/db"));
+        Assert.All((string[])["new19#19", "egress-address/new19"],
+            subject => Assert.Equal("EgressAddress new19 changed: EgressAddress new19 leaves under 192.0.2.19 at node node-b", Narrow(subject)));
+
+        string Narrow(string subject) => ((EgressChanged)node.Written[1].Narrow(subject)).Summarize();
+    });
+
+    [Fact]
+    public void The_node_lags_while_a_change_is_not_journalled() => EgressNode.Run(async node =>
+    {
+        node.DiskFault = "the disk is full";
+        node.Put("billing", 1, "pods app=web in namespace default");
+        await Task.Delay(2 * NodeLag.Threshold, node.Time);
+        Assert.EndsWith("are not in effect yet: the disk is full", $"{Lag()}", StringComparison.Ordinal);
+
+        node.DiskFault = null;
+        await node.SettleAsync();
+        Assert.Null(Lag());
+
+        NodeLag? Lag() => NodeLag.Of(node.Queues.GetStatus(), node.Time.GetUtcNow());
+    });
+
+    [Fact]
     public void Pods_are_judged_as_they_come_and_when_labels_change() => EgressNode.Run(async node =>
     {
         node.Put("billing", 1, "pods app=web in namespaces team=a");
@@ -55,6 +95,7 @@ public sealed class EgressFollowerTests
         {
             node.Put("billing", 1, node.Pods == "web:-" ? "pods app=web in namespace default" : "pods app=db in namespace default");
             await Task.Delay(TimeSpan.FromMilliseconds(9), node.Time);
+            node.Reconcile();
         }
 
         Assert.Contains("node-egress/node-a keeps repeating", Assert.Single(node.Fold.RepeatLimiter.Faults), StringComparison.Ordinal);

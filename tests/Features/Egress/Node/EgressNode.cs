@@ -102,6 +102,8 @@ internal sealed class EgressNode(SimulatedTime time) : IEntityHost, IEgressSourc
 
     public ImmutableArray<IpAddress> Services { get; set; } = [];
 
+    public WorkQueues Queues { get; } = new(time);
+
     /// <summary>What pods were told for which an object can do nothing.</summary>
     public List<string> Told { get; } = [];
 
@@ -161,7 +163,7 @@ internal sealed class EgressNode(SimulatedTime time) : IEntityHost, IEgressSourc
         await Fold.LoadAsync(default);
         var pods = new KnownPods(Api.Api, Name, time, Api.Log<KnownPods>(), () => 0);
         var namespaces = new KnownNamespaces(Api.Api, time, Api.Log<KnownNamespaces>(), () => 0);
-        _follower = new EgressFollower(this, new PodLabels(Api.Api, pods, namespaces, time), Fold, this, Name, time,
+        _follower = new EgressFollower(this, new PodLabels(Api.Api, pods, namespaces, time), Fold, this, Name, Queues,
             Api.Log<EgressFollower>())
         {
             OnPodsMoved = addresses => Forgotten.AddRange(addresses.Select(a => a.ToString())),

@@ -53,8 +53,9 @@ public sealed class EgressPlan(ImmutableArray<Cidr> notMasqueraded) : IFlowSourc
         }
         else
         {
-            if (!isSame || !ReferenceEquals(state.Tunnels, _tunnels))
-                PlanPaths(builder, state, agent.Node);
+            var planned = _owners.Count > 0 && ReferenceEquals(state.Tunnels, _tunnels) ? _egress : EgressState.Empty;
+            if (!ReferenceEquals(egress.Paths, planned.Paths) || egress.Services != planned.Services)
+                PlanPaths(builder, state, planned, agent.Node);
             PlanPods(builder, state, agent.Node);
         }
         (_egress, _ports, _tunnels) = (egress, state.Ports, state.Tunnels);
@@ -67,7 +68,8 @@ public sealed class EgressPlan(ImmutableArray<Cidr> notMasqueraded) : IFlowSourc
         return [];
     }
 
-    private void PlanPaths(Plan.Builder plan, NodeState state, NodeName self)
+    /// <param name="planned">The paths whose flows are still right if they have not changed.</param>
+    private void PlanPaths(Plan.Builder plan, NodeState state, EgressState planned, NodeName self)
     {
         var (bridge, network) = (state.Bridge.Configured!, _network!);
         var peers = state.Tunnels.Values.Where(t => t.Key is null).ToDictionary(t => t.Peer, t => new Peer
@@ -80,9 +82,14 @@ public sealed class EgressPlan(ImmutableArray<Cidr> notMasqueraded) : IFlowSourc
         Put(plan, EgressChanged.Stream(self),
             [.. EgressFlows.SharedFlows(network, exempt, OwnerIdOf(EgressChanged.Stream(self))),
                 .. peers.Values.SelectMany(p => EgressFlows.ForPeer(network, p))]);
+        // A recreated object has another number, but the same owner.
+        var gone = (planned.IsEmpty ? _owners.Where(o => o.Kind == EgressPath.OwnerKind)
+            : planned.Paths.Values.Where(p => state.Egress.Paths.GetValueOrDefault(p.Number)?.Name != p.Name).Select(p => p.Owner)).ToHashSet();
         foreach (var path in state.Egress.Paths.Values)
-            Put(plan, path.Owner, [.. s_families.Where(v6 => bridge.PodCidrs.Any(b => b.IsV6 == v6)).Select(v6 => EgressIpFlow(path, v6))]);
-        var gone = _owners.Where(o => o.Kind == EgressPath.OwnerKind).Except(state.Egress.Paths.Values.Select(p => p.Owner)).ToList();
+        {
+            if (gone.Count > 0 && gone.Remove(path.Owner) || !ReferenceEquals(path, planned.Paths.GetValueOrDefault(path.Number)))
+                Put(plan, path.Owner, [.. s_families.Where(v6 => bridge.PodCidrs.Any(b => b.IsV6 == v6)).Select(v6 => EgressIpFlow(path, v6))]);
+        }
         plan.RemoveRange(gone);
         _owners.ExceptWith(gone);
 
