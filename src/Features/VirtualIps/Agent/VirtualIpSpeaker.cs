@@ -10,10 +10,10 @@ namespace Fabric.VirtualIps.Agent;
 /// <summary>Announces virtual IPs from this node by each registered protocol. A protocol that fails does not delay the others.</summary>
 /// <remarks>Lives on the event loop.</remarks>
 internal sealed class VirtualIpSpeaker(NodeName self, IAddressAssignments assignments, IEnumerable<IVirtualIpAnnouncer> announcers, AddressWatch watch,
-    TimeProvider time, ILoggerFactory loggers) : IAgentPart, IStatusSource, IMetricSource
+    WorkQueues queues, ILoggerFactory loggers) : IAgentPart, IStatusSource, IMetricSource
 {
     private readonly ImmutableArray<VirtualIpReconciler> _reconcilers =
-        [.. announcers.Select(announcer => new VirtualIpReconciler(self, assignments, announcer, watch, time, loggers.CreateLogger<VirtualIpReconciler>()))];
+        [.. announcers.Select(announcer => new VirtualIpReconciler(self, assignments, announcer, watch, queues, loggers.CreateLogger<VirtualIpReconciler>()))];
 
     // Metrics read it off the event loop.
     private volatile AddressAssignments.State? _lastState;

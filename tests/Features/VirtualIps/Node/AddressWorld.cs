@@ -25,6 +25,8 @@ internal sealed class AddressWorld(SimulatedTime time) : IAddressAssignments, IH
     private Task _running = Task.CompletedTask;
     private long? _switchLostAt;
 
+    public WorkQueues Queues { get; } = new(time);
+
     /// <summary>What the store has.</summary>
     public AddressAssignments.State Stored { get; private set; } = Entity.Initial;
 
@@ -176,7 +178,7 @@ internal sealed class AddressWorld(SimulatedTime time) : IAddressAssignments, IH
             nodes.ToImmutableSortedDictionary(n => new NodeName(n), _ => (string?)null)));
         Hear();
         Watch = new AddressWatch(new NodeName(Self), this, this, OvsDowntime, fold, time, loggers.CreateLogger<AddressWatch>());
-        _running = new VirtualIpSpeaker(new NodeName(Self), this, [new Layer2Announcer(this), .. others], Watch, time, loggers).RunAsync(_life.Token);
+        _running = new VirtualIpSpeaker(new NodeName(Self), this, [new Layer2Announcer(this), .. others], Watch, Queues, loggers).RunAsync(_life.Token);
         // Everybody has answered once.
         Place("192.0.2.1", nodes[^1]);
         await PassAsync(1);

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Fabric.Agent.Base;
 using Fabric.Datapath.Drivers;
 using Fabric.Messages;
 using Fabric.VirtualIps;
@@ -51,6 +52,23 @@ public sealed class VirtualIpSpeakerTests
         Assert.InRange(world.Holds - before, 10, 13);
         world.Place(Address, "a");
         await world.UntilAsync(() => world.Held.IsEmpty);
+    });
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void The_node_lags_only_while_the_kernel_fails_in_a_way_that_may_pass(bool isTransient) => AddressWorld.Play("a b c", async world =>
+    {
+        world.KernelFault = new KernelException(RejectionCode.Kernel, "add virtual IPs", "it fails", isTransient);
+        world.Place(Address, AddressWorld.Self);
+        await world.PassAsync(10);
+        Assert.Equal(isTransient, Lags());
+
+        world.KernelFault = null;
+        await world.PassAsync(10);
+        Assert.False(Lags());
+
+        bool Lags() => NodeLag.Of(world.Queues.GetStatus(), DateTimeOffset.UnixEpoch) is not null;
     });
 
     [Fact]
