@@ -231,6 +231,8 @@ internal sealed class RunningCore(IServiceProvider services)
 
     public CniService Cni { get; } = services.GetRequiredService<CniService>();
 
+    public WorkQueues Queues { get; } = services.GetRequiredService<WorkQueues>();
+
     public GatewayReconciler Gateway { get; } = services.GetRequiredService<GatewayReconciler>();
 
     public Func<AgentStatus> ReadStatus => services.GetRequiredService<NodeView>().Read;

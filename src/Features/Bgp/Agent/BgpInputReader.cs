@@ -31,6 +31,11 @@ internal sealed class BgpInputReader(BgpObjectSource objects, ServiceAddressSour
     /// <summary>Why the result of <see cref="Read"/> may be stale, or null.</summary>
     public string? Fault => objects.Fault ?? _hostReadFault;
 
+    private string? UnavailableReason =>
+        membership.RemovalReason is not null ? "this node was removed from the cluster"
+        : membership.IsDrained ? "this node is drained"
+        : reconciler.OvsDowntime > OvsTimeout ? "Open vSwitch does not answer" : null;
+
     /// <returns>Null until all inputs are known. Meanwhile the speaker keeps its previous configuration.</returns>
     public BgpInputs? Read()
     {
@@ -47,10 +52,11 @@ internal sealed class BgpInputReader(BgpObjectSource objects, ServiceAddressSour
         if ((_underlay.Bridge != bridge || _hasHostChanged) && !TryReadHost(bridge))
             return null;
         return new BgpInputs(node, bridge, _underlay.Subnets, !state.PodCidrs.IsEmpty, objectSet, serviceAddresses, state.EgressIps, addresses.Addresses,
-            membership.RemovalReason is not null ? "this node was removed from the cluster"
-            : membership.IsDrained ? "this node is drained"
-            : reconciler.OvsDowntime > OvsTimeout ? "Open vSwitch does not answer" : null, _hostAddresses) { Prefixes = state.Prefixes };
+            UnavailableReason, _hostAddresses) { Prefixes = state.Prefixes };
     }
+
+    /// <summary>Whether <see cref="Read"/> would differ from an earlier result in a way that <see cref="RunAsync"/> may not report.</summary>
+    public bool HasUnsignalledChange(BgpInputs earlier) => earlier.UnavailableReason != UnavailableReason;
 
     /// <param name="changed">Called whenever the result of <see cref="Read"/> may have changed.</param>
     public async Task RunAsync(Action changed, CancellationToken cancellationToken)

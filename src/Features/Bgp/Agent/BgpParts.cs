@@ -14,8 +14,12 @@ internal static class BgpParts
             .AddSingleton<IBgpSpeaker>(s => options.Speaker == BgpSpeakerKind.Frr
                 ? new FrrSpeaker(options.FrrDirectory, s.GetRequiredService<TimeProvider>()) : new KernelTableSpeaker(options.KernelTable))
             .AddSingleton(new WatchedPath(options.FrrDirectory))
-            .AddSingleton<BgpObjectSource>().AddSingleton<ServiceAddressSource>().AddSingleton<BgpInputReader>()
-            .AddPart<BgpReconciler>().AddPart<BgpStatusWriter>()
+            .AddBgpReconciler()
             .AddSingleton<BgpStatus>().AddStatus<BgpStatus>().AddSingleton<IMetricSource>(s => s.GetRequiredService<BgpStatus>());
     }
+
+    /// <summary>The parts that follow the BGP objects. They need a <see cref="BgpJournal"/> and an <see cref="IBgpSpeaker"/>.</summary>
+    public static IServiceCollection AddBgpReconciler(this IServiceCollection services) => services
+        .AddSingleton<BgpObjectSource>().AddSingleton<ServiceAddressSource>().AddSingleton<BgpInputReader>()
+        .AddPart<BgpReconciler>().AddPart<BgpStatusWriter>();
 }

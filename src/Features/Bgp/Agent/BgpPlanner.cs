@@ -88,7 +88,7 @@ internal sealed class BgpPlanner(BgpInputs inputs, NodeOptions options)
     /// <summary>This node's peers. If two BGPPeers conflict, the older one wins.</summary>
     private List<BgpPeer> SelectPeers(KubeRouterSettings kubeRouter)
     {
-        var peers = new List<BgpPeer>();
+        var (peers, nameByKey) = (new List<BgpPeer>(), new Dictionary<string, string>(StringComparer.Ordinal));
         var selected = inputs.Objects.Peers.Where(peer => peer.NodeSelector?.Matches(inputs.Node.Metadata.Labels) != false);
         foreach (var peer in selected.Concat(kubeRouter.Neighbors.Select(neighbor => new BgpPeer(neighbor, null, null))))
         {
@@ -98,7 +98,7 @@ internal sealed class BgpPlanner(BgpInputs inputs, NodeOptions options)
                 neighbor = neighbor with { Source = inputs.Bridge.Vteps.Where(vtep => vtep.IsV6 == address.IsV6).Cast<IpAddress?>().FirstOrDefault() };
             if (peers is [{ Neighbor: var first }, ..] && first.LocalAsn != neighbor.LocalAsn)
                 _faults.Add($"BGPPeer {neighbor.Name} is ignored: spec.localASN is {neighbor.LocalAsn}, but {first.Name} has given this node AS {first.LocalAsn}");
-            else if (peers.Find(other => other.Neighbor.Key == neighbor.Key) is { Neighbor.Name: var other })
+            else if (!nameByKey.TryAdd(neighbor.Key, neighbor.Name) && nameByKey[neighbor.Key] is var other)
                 _faults.Add($"BGPPeer {neighbor.Name} is ignored: {other} has the neighbor {neighbor.Key} too; give them different nodeSelectors");
             else
                 peers.Add(peer with { Neighbor = neighbor with { Ipv6NextHop = Ipv6NextHopOf(neighbor) } });

@@ -23,8 +23,16 @@ public sealed record BgpSessionChanged(BgpSession Session, bool IsRemoved) : Bgp
 /// <param name="Exports">The new combinations of peers and attributes that these routes refer to.</param>
 /// <param name="Advertised">New routes, and changed ones.</param>
 public sealed record BgpRoutesChanged(ImmutableArray<BgpExport> Exports, ImmutableArray<BgpRoute> Advertised, ImmutableArray<BgpWithdrawal> Withdrawn)
-    : BgpEvent
+    : BgpEvent, IBatchEvent
 {
+    /// <param name="subject">A route's prefix.</param>
+    public IEvent Narrow(string subject) => Narrow(prefix => $"{prefix}" == subject) ?? this;
+
+    /// <summary>The part of the event that has some of its routes; null if it has none of them.</summary>
+    public BgpRoutesChanged? Narrow(Func<Cidr, bool> isWanted) =>
+        (this with { Advertised = [.. Advertised.Where(r => isWanted(r.Prefix))], Withdrawn = [.. Withdrawn.Where(w => isWanted(w.Prefix))] })
+            is var part and not { Advertised: [], Withdrawn: [] } ? part : null;
+
     public override string Summarize() => string.Join("; ", (string[])
     [
         .. Advertised.IsEmpty ? [] : (string[])[$"BGP advertises {JoinTruncated(Advertised, ", ")}"],

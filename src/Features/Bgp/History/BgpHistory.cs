@@ -37,7 +37,7 @@ internal sealed class BgpHistory : IDiffSource, IAddressSource
             return [];
         var (bgp, stream) = (past.State.Bgp, StreamOf(node));
         var route = bgp.Routes.Values.Where(r => r.Prefix.Contains(address)).MaxBy(r => r.Prefix.PrefixLength);
-        var change = await FindLastEventAsync(e => e is BgpRoutesChanged routes ? SummarizeFor(routes, address) : null);
+        var change = await FindLastEventAsync(e => (e as BgpRoutesChanged)?.Narrow(prefix => prefix.Contains(address))?.Summarize());
         if (route is null)
             return change is null ? [] : [new AddressFinding($"{node} no longer advertises {address} by BGP", new CauseChain([change], null))];
         var export = bgp.Exports.GetValueOrDefault(route.Export);
@@ -70,10 +70,6 @@ internal sealed class BgpHistory : IDiffSource, IAddressSource
     private static PersistenceId StreamOf(NodeName node) => ClusterObserver.Id(BgpEvent.Stream(node));
 
     private static string InBrackets(string text) => text.Length > 0 ? $" ({text})" : "";
-
-    private static string? SummarizeFor(BgpRoutesChanged change, IpAddress address) =>
-        new BgpRoutesChanged([], [.. change.Advertised.Where(r => r.Prefix.Contains(address))], [.. change.Withdrawn.Where(w => w.Prefix.Contains(address))])
-            .Summarize() is { Length: > 0 } text ? text : null;
 
     private static CauseChain ChainOf(params CauseLink?[] links) => new([.. links.OfType<CauseLink>().OrderByDescending(link => link.Ordering)],
         links[0] is null ? "the journal no longer has the event that advertised it" : null);

@@ -43,17 +43,16 @@ internal sealed class BgpObjectSource(IKubernetesApi api, NodeOptions options, T
     /// <returns>Returns the same instance until an object changes. Null until all watches have synced, because unread objects would look deleted.</returns>
     public BgpObjectSet? Read()
     {
+        if (_cached is { } cached && cached.Changes == Changed.Count)
+            return cached.Set;
         if (!_peers.HasSynced || !_advertisements.HasSynced
             || SecretNames.Any(name => _secrets.GetValueOrDefault(name)?.Informer is not ({ HasSynced: true } or { Fault.IsTransient: false })))
             return null;
-        if (_cached is not { } cached || cached.Changes != Changed.Count)
-        {
-            var faults = ImmutableDictionary.CreateBuilder<string, BgpObjectFault>(StringComparer.Ordinal);
-            _cached = cached = (Changed.Count, new BgpObjectSet(
-                ReadValid(Peers, BgpPeerObject.Resource, peer => BgpPeerReader.Read(peer, ReadSecret), faults),
-                ReadValid(Advertisements, BgpAdvertisementObject.Resource, BgpAdvertisementReader.Read, faults), faults.ToImmutable()));
-        }
-        return cached.Set;
+        var faults = ImmutableDictionary.CreateBuilder<string, BgpObjectFault>(StringComparer.Ordinal);
+        _cached = (Changed.Count, new BgpObjectSet(
+            ReadValid(Peers, BgpPeerObject.Resource, peer => BgpPeerReader.Read(peer, ReadSecret), faults),
+            ReadValid(Advertisements, BgpAdvertisementObject.Resource, BgpAdvertisementReader.Read, faults), faults.ToImmutable()));
+        return _cached.Value.Set;
     }
 
     public async Task RunAsync(CancellationToken cancellationToken)
