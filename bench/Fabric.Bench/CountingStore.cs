@@ -11,6 +11,8 @@ internal sealed class CountingStore(IClusterStore inner, TimeProvider time, Time
 {
     public long Calls { get; private set; }
 
+    public long Appends { get; private set; }
+
     /// <summary>Payloads of events and snapshots, each with what an envelope costs.</summary>
     public long EventBytes { get; private set; }
 
@@ -18,6 +20,7 @@ internal sealed class CountingStore(IClusterStore inner, TimeProvider time, Time
 
     public async ValueTask<AppendOutcome> AppendAsync(Append append, CancellationToken cancellationToken)
     {
+        Appends++;
         await CallAsync(cancellationToken);
         return await inner.AppendAsync(append, cancellationToken);
     }

@@ -17,6 +17,8 @@ int[] nodes = [.. (Option("--nodes") ?? Scale.Of("5000", "200")).Split(',').Sele
 var build = Option("--build") ?? (Scale.IsSmallest ? LabCheckout.Out : null);
 var rounds = int.Parse(Option("--rounds") ?? Scale.Of("60", "2"));
 var journals = Option("--journals");
+var kinds = Option("--kinds")?.Split(',');
+int[] counts = [.. (Option("--objects") ?? Scale.Of("1000,10000", "10,100")).Split(',').Select(int.Parse)];
 var into = Option("--into");
 if (words is ["journals"] && into is not null)
 {
@@ -33,6 +35,7 @@ var benchmarks = new (string Name, bool NeedsLab, Func<Results, Task> Run)[]
     ("records", false, TrafficBenchmark.QueryAsync),
     ("scale", false, ScaleBenchmark.RunAsync),
     ("addresses", false, AddressesBenchmark.RunAsync),
+    ("objects", false, results => ObjectsBenchmark.RunAsync(results, kinds, counts)),
     ("store", false, StoreTrafficBenchmark.RunAsync),
     ("nodes", false, NodeObjectsBenchmark.RunAsync),
     ("agents", false, AgentsBenchmark.RunAsync),
@@ -99,7 +102,7 @@ string? Option(string name)
 int Usage()
 {
     Console.Error.WriteLine($"usage: Fabric.Bench all | {string.Join(" | ", benchmarks.Select(b => b.Name))} [--pods 0,100,250] [--millions 1,10] "
-        + "[--nodes 5000] [--rounds 60] [--smallest] [--build FOLDER] [--journals FOLDER] [--json PATH]");
+        + "[--nodes 5000] [--kinds claims,bgp] [--objects 1000,10000] [--rounds 60] [--smallest] [--build FOLDER] [--journals FOLDER] [--json PATH]");
     Console.Error.WriteLine("       Fabric.Bench journals --into FOLDER    writes the journals of a made-up cluster: 200 nodes, 10,000 pods, a million events");
     return 2;
 }

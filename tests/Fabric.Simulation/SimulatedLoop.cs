@@ -13,6 +13,7 @@ public sealed class SimulatedLoop : SynchronizationContext
     private readonly SeededRandom _order;
     private readonly int _thread = Environment.CurrentManagedThreadId;
     private long _now;
+    private TimeSpan _workTime;
     private int _processes;
     private Exception? _failure;
 
@@ -33,7 +34,14 @@ public sealed class SimulatedLoop : SynchronizationContext
     public TraceHash Trace { get; } = new();
 
     /// <summary>Virtual time since the run began.</summary>
-    public TimeSpan Now => TimeSpan.FromTicks(_now);
+    public TimeSpan Now => TimeSpan.FromTicks(AddWorkTime());
+
+    /// <summary>For benchmarks: the processor time so far. If set, work takes virtual time too, and the run is no longer deterministic.</summary>
+    public Func<TimeSpan>? WorkClock
+    {
+        get;
+        set => (field, _workTime) = (value, value?.Invoke() ?? default);
+    }
 
     public long Steps { get; private set; }
 
@@ -111,7 +119,7 @@ public sealed class SimulatedLoop : SynchronizationContext
             _queue.Enqueue(new Item(process, callback, state), (due, _order.NextBits()));
     }
 
-    internal long DueIn(TimeSpan wait) => _now + wait.Ticks + (wait > TimeSpan.Zero ? _order.UpTo(TimerLateness).Ticks : 0);
+    internal long DueIn(TimeSpan wait) => AddWorkTime() + wait.Ticks + (wait > TimeSpan.Zero ? _order.UpTo(TimerLateness).Ticks : 0);
 
     /// <remarks>Not async itself: the task must complete on the loop, not in whatever context the caller has.</remarks>
     internal Task Run(Func<Task> work, SynchronizationContext context)
@@ -148,7 +156,7 @@ public sealed class SimulatedLoop : SynchronizationContext
         _queue.TryDequeue(out var item, out var key);
         if (item.Process is { } process && (!process.IsAlive || process.Keep(item.Callback, item.State)))
             return;
-        _now = Math.Max(_now, key.Due);
+        _now = Math.Max(AddWorkTime(), key.Due);
         Steps++;
         Trace.Add(_now);
         Trace.Add(item.Process?.Number ?? 0);
@@ -161,6 +169,13 @@ public sealed class SimulatedLoop : SynchronizationContext
         {
             Fail(e);
         }
+    }
+
+    private long AddWorkTime()
+    {
+        if (WorkClock?.Invoke() is { } workTime)
+            (_now, _workTime) = (_now + (workTime - _workTime).Ticks, workTime);
+        return _now;
     }
 
     private void ThrowIfFailed()

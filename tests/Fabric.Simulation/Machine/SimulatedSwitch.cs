@@ -136,8 +136,8 @@ internal sealed class SimulatedSwitch : ISwitch
     {
         await StepAsync("change flows", cancellationToken);
         RequireSession("change flows");
-        var there = _state.Groups.Keys.Concat(groups.Set.Select(g => g.Id)).ToHashSet();
-        if (added.FirstOrDefault(f => f.Actions.OfType<GroupAction>().Any(a => !there.Contains(a.Id))) is { } refused)
+        var set = groups.Set.Select(g => g.Id).ToHashSet();
+        if (added.FirstOrDefault(f => f.Actions.OfType<GroupAction>().Any(a => !set.Contains(a.Id) && !_state.Groups.ContainsKey(a.Id))) is { } refused)
             throw new SwitchException("change flows", $"{refused}: OFPBAC_BAD_OUT_GROUP", isTransient: false) { IsRefusal = true };
         if (added.FirstOrDefault(f => f.Actions.OfType<MeterAction>().Any(a => !_state.Meters.ContainsKey(a.Id))) is { } unmetered)
             throw new SwitchException("change flows", $"{unmetered}: OFPMMFC_INVALID_METER", isTransient: false) { IsRefusal = true };

@@ -107,6 +107,9 @@ internal sealed class SwitchState
         Tell(lost: true);
     }
 
+    /// <summary>For benchmarks: no pod sends, and a deleted group takes no flows along. Both cost a pass over all flows.</summary>
+    public bool OnlyStores { get; set; }
+
     /// <summary>So many of the next ports get another number than they request.</summary>
     public int RequestsToIgnore { get; set; }
 
@@ -169,6 +172,8 @@ internal sealed class SwitchState
     public void DeleteGroup(uint group)
     {
         Groups.Remove(group);
+        if (OnlyStores)
+            return;
         foreach (var flow in Flows.Values.Where(f => f.Actions.OfType<GroupAction>().Any(a => a.Id == group)).ToArray())
             Flows.Remove(flow.Key);
     }
@@ -190,6 +195,8 @@ internal sealed class SwitchState
     /// <summary>Every pod that can send does so, and must not find another's connection under its address.</summary>
     public void Traffic()
     {
+        if (OnlyStores)
+            return;
         var sending = new HashSet<string>(StringComparer.Ordinal);
         var zones = new Dictionary<string, string>(StringComparer.Ordinal);
         foreach (var text in Texts)
