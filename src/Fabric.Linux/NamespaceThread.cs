@@ -32,10 +32,10 @@ internal static class NamespaceThread
         [ThreadStatic]
         private static bool t_isCurrent;
 
-        // Released by the caller when _target and _work are set; the caller then waits on _done. The semaphores
-        // order every access to the fields, so these need no lock of their own.
-        private readonly SemaphoreSlim _start = new(0);
-        private readonly SemaphoreSlim _done = new(0);
+        // Set by the caller when _target and _work are set; the caller then waits on _done. The events order every access
+        // to the fields, so these need no lock of their own. They don't spin, because calls are mostly seconds apart.
+        private readonly ManualResetEventSlim _start = new(false, spinCount: 0);
+        private readonly ManualResetEventSlim _done = new(false, spinCount: 0);
         private NetworkNamespace? _target;
         private Action? _work;
         private ExceptionDispatchInfo? _failure;
@@ -49,8 +49,9 @@ internal static class NamespaceThread
         public void Run(NetworkNamespace target, Action work)
         {
             (_target, _work, _failure) = (target, work, null);
-            _start.Release();
+            _start.Set();
             _done.Wait();
+            _done.Reset();
             (_target, _work) = (null, null);
             _failure?.Throw();
         }
@@ -61,6 +62,7 @@ internal static class NamespaceThread
             while (IsUsable)
             {
                 _start.Wait();
+                _start.Reset();
                 try
                 {
                     RunInNamespace(_target!, _work!);
@@ -69,7 +71,7 @@ internal static class NamespaceThread
                 {
                     _failure = ExceptionDispatchInfo.Capture(exception);
                 }
-                _done.Release();
+                _done.Set();
             }
         }
 

@@ -17,33 +17,30 @@ public sealed class AsyncSignal
     }
 
     /// <summary>Completes when <see cref="Set"/> was called since the last wait.</summary>
-    public async Task WaitAsync(CancellationToken cancellationToken)
-    {
-        while (!_set)
-        {
-            cancellationToken.ThrowIfCancellationRequested();
-            _waiter = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            using (cancellationToken.Register(static self => ((AsyncSignal)self!).OnCancelled(), this))
-                await _waiter.Task;
-        }
-        _set = false;
-    }
+    public Task WaitAsync(CancellationToken cancellationToken) => WaitAsync(static () => false, cancellationToken);
 
     /// <summary>As the other overload, but returns after <paramref name="timeout"/> at the latest.</summary>
     public async Task WaitAsync(TimeSpan timeout, TimeProvider time, CancellationToken cancellationToken)
     {
         // A caller that was preempted may pass a negative timeout.
         using var timer = new CancellationTokenSource(timeout > TimeSpan.Zero ? timeout : TimeSpan.Zero, time);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(timer.Token, cancellationToken);
-        try
+        // Most of an idle agent's waits time out, so that throws no exception.
+        using (timer.Token.Register(static self => ((AsyncSignal)self!).OnCancelled(), this))
+            await WaitAsync(() => timer.IsCancellationRequested, cancellationToken);
+    }
+
+    private async Task WaitAsync(Func<bool> hasTimedOut, CancellationToken cancellationToken)
+    {
+        while (!_set)
         {
-            await WaitAsync(linked.Token);
+            cancellationToken.ThrowIfCancellationRequested();
+            if (hasTimedOut())
+                return;
+            _waiter = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            using (cancellationToken.Register(static self => ((AsyncSignal)self!).OnCancelled(), this))
+                await _waiter.Task;
         }
-        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
-        {
-            // Timed out.
-            return;
-        }
+        _set = false;
     }
 
     private void OnCancelled() => _loop.Post(static self => ((AsyncSignal)self!).Wake(), this);

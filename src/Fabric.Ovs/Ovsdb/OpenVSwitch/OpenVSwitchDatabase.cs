@@ -11,6 +11,8 @@ namespace Fabric.Ovs.Ovsdb.OpenVSwitch;
 /// </remarks>
 public sealed class OpenVSwitchDatabase : IAsyncDisposable
 {
+    private volatile CachedView? _lastView;
+
     private OpenVSwitchDatabase(OvsdbClient client, OvsdbMonitor monitor)
     {
         Client = client;
@@ -24,9 +26,18 @@ public sealed class OpenVSwitchDatabase : IAsyncDisposable
     public OvsdbMonitor Monitor { get; }
 
     /// <summary>
-    /// The typed rows after the last known commit. Building the view is O(rows), so keep it for one whole operation.
+    /// The typed rows after the last known commit. Building the view after a commit is O(rows), so keep it for one whole operation.
     /// </summary>
-    public OpenVSwitchView View => new(Monitor.Snapshot);
+    public OpenVSwitchView View
+    {
+        get
+        {
+            var (snapshot, last) = (Monitor.Snapshot, _lastView);
+            if (last?.Snapshot != snapshot)
+                _lastView = last = new CachedView(snapshot, new OpenVSwitchView(snapshot));
+            return last.View;
+        }
+    }
 
     /// <summary>
     /// Connects and fetches the rows. Throws <see cref="OvsdbException"/>, transient when the server is not there yet.
@@ -164,4 +175,6 @@ public sealed class OpenVSwitchDatabase : IAsyncDisposable
 
         return (Guid.Empty, null);
     }
+
+    private sealed record CachedView(OvsdbSnapshot Snapshot, OpenVSwitchView View);
 }
