@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.CommandLine.Invocation;
+using Fabric.Actors;
 using Fabric.Agent.Features;
 using Fabric.Agent.Options;
 using Fabric.CommandLine.Output;
@@ -53,7 +54,7 @@ root.SetAction(async (parsed, cancellationToken) =>
         errors.ForEach(Warn);
         return 2;
     }
-    return await AgentHost.RunAsync(options, TimeProvider.System, cancellationToken);
+    return await AgentHost.RunAsync(options, EventLoop.SystemTime, cancellationToken);
 });
 var checks = new CheckCommands(BuildVersion.Text, TimeProvider.System);
 root.Subcommands.Add(checks.CreateCheck());

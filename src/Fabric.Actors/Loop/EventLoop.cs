@@ -12,18 +12,26 @@ public sealed class EventLoop : SynchronizationContext, IAsyncDisposable
 {
     // Also the monitor that the thread waits on. BlockingCollection would spin before each wait, a fifth of an idle agent's processor time.
     private readonly Queue<(SendOrPostCallback Callback, object? State)> _queue = [];
+    private readonly LoopTimers _timers;
     private readonly Action<Exception> _unhandled;
     private readonly Thread _thread;
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private bool _isEnding;
 
     /// <param name="unhandled">Receives an exception that escaped from posted work. That is a bug; the loop continues.</param>
-    public EventLoop(string name, Action<Exception> unhandled)
+    /// <param name="timerResolution">Timers fire at multiples of it, so that many need few wake-ups. Zero: when they are due.</param>
+    public EventLoop(string name, Action<Exception> unhandled, TimeSpan timerResolution = default)
     {
-        _unhandled = unhandled;
+        (_unhandled, _timers) = (unhandled, new LoopTimers(_queue, timerResolution));
         _thread = new Thread(Run) { IsBackground = true, Name = name };
         _thread.Start();
     }
+
+    /// <summary>The system's clock. A timer that is created on an event loop is one of that loop, as by <see cref="CreateTimer"/>.</summary>
+    public static TimeProvider SystemTime { get; } = new LoopTime();
+
+    /// <summary>A timer whose callback runs on this loop, after the work that was posted before it was due. It ends with the loop.</summary>
+    public ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) => _timers.Create(callback, state, dueTime, period);
 
     public override void Post(SendOrPostCallback d, object? state)
     {
@@ -64,8 +72,8 @@ public sealed class EventLoop : SynchronizationContext, IAsyncDisposable
     {
         lock (_queue)
         {
-            while (_queue.Count == 0 && !_isEnding)
-                Monitor.Wait(_queue);
+            while (!_isEnding && _timers.EnqueueDue() is var millisecondsToNext && _queue.Count == 0)
+                Monitor.Wait(_queue, millisecondsToNext);
             return _queue.TryDequeue(out var work) ? work : null;
         }
     }
@@ -79,5 +87,11 @@ public sealed class EventLoop : SynchronizationContext, IAsyncDisposable
             Monitor.Pulse(_queue);
         }
         await _ended.Task.ConfigureAwait(false);
+    }
+
+    private sealed class LoopTime : TimeProvider
+    {
+        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
+            Current is EventLoop loop ? loop.CreateTimer(callback, state, dueTime, period) : System.CreateTimer(callback, state, dueTime, period);
     }
 }

@@ -4,7 +4,9 @@ using Akka.Actor.Setup;
 using Akka.Cluster.Tools.Client;
 using Akka.Cluster.Tools.PublishSubscribe;
 using Akka.Configuration;
+using Akka.Event;
 using Akka.Hosting;
+using Fabric.Actors;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using AkkaCluster = Akka.Cluster.Cluster;
@@ -27,8 +29,9 @@ internal sealed class ClusterSystem : IAsyncDisposable
         .WithFallback(DistributedPubSub.DefaultConfig());
 
     private readonly ServiceProvider _services;
+    private readonly ClusterThread _thread;
 
-    private ClusterSystem(ServiceProvider services, ActorSystem system) => (_services, System) = (services, system);
+    private ClusterSystem(ServiceProvider services, ClusterThread thread, ActorSystem system) => (_services, _thread, System) = (services, thread, system);
 
     public ActorSystem System { get; }
 
@@ -38,26 +41,31 @@ internal sealed class ClusterSystem : IAsyncDisposable
     public static async Task<ClusterSystem> StartAsync(
         ClusterSystemOptions options, Setup transport, ImmutableArray<string> roles, CancellationToken cancellationToken)
     {
+        var config = BuildConfig(options, roles);
         var services = new ServiceCollection()
             .AddLogging()
             .AddSingleton<IHostApplicationLifetime>(new SystemLifetime())
             .AddAkka(Name, builder =>
             {
-                builder.AddHocon(BuildConfig(options, roles), HoconAddMode.Prepend).AddSetup(transport).AddSetup(new LogSetup(options.Log));
+                builder.AddHocon(config, HoconAddMode.Prepend).AddSetup(transport).AddSetup(new LogSetup(options.Log));
                 options.Configure(builder);
             })
             .BuildServiceProvider();
+        var thread = new ClusterThread(
+            e => options.Log(new Error(e, Name, typeof(ClusterThread), "a scheduled action failed")), config.GetTimeSpan("akka.scheduler.tick-duration"));
         try
         {
             // Create the system before Akka.Hosting starts, which would print a creation failure on every retry.
-            var system = services.GetRequiredService<ActorSystem>();
+            var system = LoopActorSystem.Create(thread, thread.Time, options.Log, services.GetRequiredService<ActorSystem>);
             foreach (var service in services.GetServices<IHostedService>())
                 await service.StartAsync(cancellationToken);
-            return new ClusterSystem(services, system);
+            thread.OnSystemStarted();
+            return new ClusterSystem(services, thread, system);
         }
         catch (Exception e)
         {
             await services.DisposeAsync();
+            await thread.DisposeAsync();
             cancellationToken.ThrowIfCancellationRequested();
             // Akka wraps the root cause in several uninformative exceptions.
             var cause = e;
@@ -81,6 +89,7 @@ internal sealed class ClusterSystem : IAsyncDisposable
     {
         await LeaveAsync(Task.Delay(Timeout.InfiniteTimeSpan));
         await _services.DisposeAsync();
+        await _thread.DisposeAsync();
     }
 
     private static Config BuildConfig(ClusterSystemOptions options, ImmutableArray<string> roles)

@@ -17,6 +17,48 @@ public sealed class EventLoopTests
     }
 
     [Fact]
+    public async Task Timers_fire_on_the_loop_in_the_order_of_their_last_settings()
+    {
+        await using var loop = NewLoop([]);
+        var fired = await loop.RunAsync(async () =>
+        {
+            var (names, thread) = (new List<string>(), Environment.CurrentManagedThreadId);
+            ITimer? disposedWhileQueued = null;
+            using var moved = Start("moved", TimeSpan.FromHours(1));
+            using var stopped = Start("stopped", TimeSpan.Zero);
+            using var first = EventLoop.SystemTime.CreateTimer(_ => disposedWhileQueued!.Dispose(), null, TimeSpan.Zero, Timeout.InfiniteTimeSpan);
+            disposedWhileQueued = Start("disposed", TimeSpan.Zero);
+            using var second = Start("second", TimeSpan.Zero);
+            moved.Change(TimeSpan.Zero, Timeout.InfiniteTimeSpan);
+            stopped.Change(Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+            await Task.Delay(TimeSpan.FromMilliseconds(1), EventLoop.SystemTime);
+            Assert.False(disposedWhileQueued.Change(TimeSpan.Zero, Timeout.InfiniteTimeSpan));
+            return names;
+
+            ITimer Start(string name, TimeSpan due) => EventLoop.SystemTime.CreateTimer(
+                _ => names.Add(Environment.CurrentManagedThreadId == thread ? name : "elsewhere"), null, due, Timeout.InfiniteTimeSpan);
+        });
+
+        Assert.Equal(["second", "moved"], fired);
+    }
+
+    [Fact]
+    public async Task A_periodic_timer_from_another_thread_wakes_a_loop_that_waits_for_a_later_one()
+    {
+        await using var loop = NewLoop([]);
+        using var late = loop.CreateTimer(_ => { }, null, TimeSpan.FromHours(1), Timeout.InfiniteTimeSpan);
+        await loop.RunAsync(() => Task.CompletedTask);
+        using var ticks = new SemaphoreSlim(0);
+
+        using (loop.CreateTimer(_ => ticks.Release(), null, TimeSpan.Zero, TimeSpan.FromMilliseconds(1)))
+        {
+            for (var tick = 0; tick < 3; tick++)
+                Assert.True(await ticks.WaitAsync(TimeSpan.FromSeconds(30)));
+        }
+        await loop.RunAsync(() => Task.CompletedTask);
+    }
+
+    [Fact]
     public async Task An_exception_propagates_to_the_caller()
     {
         await using var loop = NewLoop([]);

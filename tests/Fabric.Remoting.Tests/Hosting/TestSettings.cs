@@ -11,7 +11,6 @@ internal static class TestSettings
           coordinated-shutdown.phases.actor-system-terminate.timeout = 1s
           remote.retry-gate-closed-for = 100ms
           cluster {
-            scheduler.tick-duration = 20ms
             periodic-tasks-initial-delay = 100ms
             gossip-interval = 100ms
             leader-actions-interval = 100ms
