@@ -8,16 +8,21 @@ namespace Fabric.Kubernetes;
 /// In the second case it removes Fabric's finalizer, so that the definition can be applied again, and the objects count as lost rather than deleted. That needs
 /// no cluster store, whose definitions are often deleted too. Use it from one event loop only.
 /// </remarks>
-public sealed class DeletionCheck<T>(IKubernetesApi api, ResourceKind<T> kind, string finalizer, TimeProvider time, ILogger log)
+public sealed class DeletionCheck<T>(IKubernetesApi api, ResourceKind<T> kind, string finalizer, WorkQueues queues, ILogger log)
     where T : class, IApiObject
 {
     /// <summary>The deletion of a definition changes no object that is being deleted already, so only polling shows it.</summary>
-    private static readonly TimeSpan s_pollInterval = TimeSpan.FromSeconds(5), s_retryDelay = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan s_pollInterval = TimeSpan.FromSeconds(5);
+
+    /// <summary>A pass reads all objects. A delay that grows with their number keeps the cost of a burst linear.</summary>
+    private static readonly TimeSpan s_delayPerObject = TimeSpan.FromMicroseconds(50);
+
+    private readonly WorkQueue _queue = queues.Create(
+        new WorkQueueOptions("deletion-check") { Problem = $"deleted {kind} can't be processed; retrying", MaxBackoff = s_pollInterval }, log);
 
     // By uid.
     private readonly HashSet<string> _deleted = [], _lost = [];
     private long? _checkedAt;
-    private string? _fault;
 
     /// <summary>Raised when <see cref="IsDeleted"/> has become true for an object.</summary>
     public ChangeSignal Changed { get; } = new();
@@ -29,49 +34,47 @@ public sealed class DeletionCheck<T>(IKubernetesApi api, ResourceKind<T> kind, s
     public bool IsUncertain(T o) => o.Metadata.DeletionTimestamp is not null && !IsDeleted(o);
 
     /// <summary>Checks the informer's objects until cancelled.</summary>
-    public async Task RunAsync<TCached>(Informer<T, TCached> informer, Func<TCached, T> objectOf, CancellationToken cancellationToken)
+    public Task RunAsync<TCached>(Informer<T, TCached> informer, Func<TCached, T> objectOf, CancellationToken cancellationToken) => TaskGroup.RunAsync(group =>
+    [
+        _queue.RunAsync(token => ReconcileAsync(informer.Objects.Values.Select(objectOf), token), group),
+        informer.Changed.SubscribeAsync(() => _queue.AddAfter(informer.Objects.Count * s_delayPerObject), group),
+    ], cancellationToken);
+
+    private async ValueTask<WorkResult> ReconcileAsync(IEnumerable<T> objects, CancellationToken cancellationToken)
     {
-        while (true)
+        var marked = objects.Where(o => o.Metadata.DeletionTimestamp is not null).ToList();
+        var uids = marked.Select(o => o.Metadata.Uid!).ToHashSet(StringComparer.Ordinal);
+        _deleted.IntersectWith(uids);
+        _lost.IntersectWith(uids);
+        var isBlocked = marked.Exists(HasFinalizer);
+        var isPollDue = isBlocked && (_checkedAt is not { } checkedAt || queues.Time.GetElapsedTime(checkedAt) >= s_pollInterval);
+        var hasWork = _deleted.Count + _lost.Count < marked.Count || marked.Exists(o => _lost.Contains(o.Metadata.Uid!) && HasFinalizer(o));
+        try
         {
-            var seen = informer.Changed.Count;
-            var marked = informer.Objects.Values.Select(objectOf).Where(o => o.Metadata.DeletionTimestamp is not null).ToList();
-            var uids = marked.Select(o => o.Metadata.Uid!).ToHashSet(StringComparer.Ordinal);
-            _deleted.IntersectWith(uids);
-            _lost.IntersectWith(uids);
-            var isBlocked = marked.Exists(HasFinalizer);
-            var isPollDue = isBlocked && (_checkedAt is not { } checkedAt || time.GetElapsedTime(checkedAt) >= s_pollInterval);
-            var hasWork = _deleted.Count + _lost.Count < marked.Count || marked.Exists(o => _lost.Contains(o.Metadata.Uid!) && HasFinalizer(o));
-            if ((isPollDue || hasWork) && !await TryCheckAsync(marked, cancellationToken))
-                await Task.Delay(s_retryDelay, time, cancellationToken);
-            else
-                await informer.Changed.WaitAsync(seen, isBlocked ? s_pollInterval : null, time, cancellationToken);
+            if (isPollDue || hasWork)
+                await CheckAsync(marked, cancellationToken);
+            return WorkResult.RequeueAfter(isBlocked ? s_pollInterval : null);
+        }
+        catch (KubernetesException e)
+        {
+            _checkedAt = null;
+            return e.ToWorkResult();
         }
     }
 
     private bool HasFinalizer(T o) => o.Metadata.Finalizers?.Contains(finalizer) == true;
 
     /// <remarks>A definition is marked before its objects, so a read that follows theirs is conclusive.</remarks>
-    private async Task<bool> TryCheckAsync(List<T> marked, CancellationToken cancellationToken)
+    private async Task CheckAsync(List<T> marked, CancellationToken cancellationToken)
     {
-        try
-        {
-            var isKindDeleted = await IsDefinitionDeletedAsync(cancellationToken);
-            var deletedBefore = _deleted.Count;
-            (isKindDeleted ? _lost : _deleted).UnionWith(marked.Select(o => o.Metadata.Uid!).Where(uid => !_lost.Contains(uid) && !_deleted.Contains(uid)));
-            if (_deleted.Count > deletedBefore)
-                Changed.Raise();
-            foreach (var o in isKindDeleted ? marked.Where(HasFinalizer) : [])
-                await RemoveFinalizerAsync(o.Metadata, cancellationToken);
-            (_checkedAt, _fault) = (time.GetTimestamp(), null);
-            return true;
-        }
-        catch (KubernetesException e)
-        {
-            if (_fault is null)
-                log.LogWarning("deleted {Resource} can't be processed; retrying: {Reason}", kind, e.Message);
-            (_checkedAt, _fault) = (null, e.Reason);
-            return false;
-        }
+        var isKindDeleted = await IsDefinitionDeletedAsync(cancellationToken);
+        var deletedBefore = _deleted.Count;
+        (isKindDeleted ? _lost : _deleted).UnionWith(marked.Select(o => o.Metadata.Uid!).Where(uid => !_lost.Contains(uid) && !_deleted.Contains(uid)));
+        if (_deleted.Count > deletedBefore)
+            Changed.Raise();
+        foreach (var o in isKindDeleted ? marked.Where(HasFinalizer) : [])
+            await RemoveFinalizerAsync(o, cancellationToken);
+        _checkedAt = queues.Time.GetTimestamp();
     }
 
     private async Task<bool> IsDefinitionDeletedAsync(CancellationToken cancellationToken)
@@ -79,7 +82,7 @@ public sealed class DeletionCheck<T>(IKubernetesApi api, ResourceKind<T> kind, s
         try
         {
             var byName = new ObjectQuery(FieldSelector: $"metadata.name={kind}");
-            var found = await api.ListAsync(CustomResourceDefinitionObject.Resource, byName, limit: 0, null, null, cancellationToken);
+            var found = await api.Background.ListAsync(CustomResourceDefinitionObject.Resource, byName, limit: 0, null, null, cancellationToken);
             return found.Items.All(definition => definition.Metadata.DeletionTimestamp is not null);
         }
         catch (KubernetesException e) when (e.Fault == ApiFault.Forbidden)
@@ -89,12 +92,11 @@ public sealed class DeletionCheck<T>(IKubernetesApi api, ResourceKind<T> kind, s
         }
     }
 
-    private async Task RemoveFinalizerAsync(ObjectMeta meta, CancellationToken cancellationToken)
+    private async Task RemoveFinalizerAsync(T o, CancellationToken cancellationToken)
     {
         try
         {
-            var patch = ApiPatch.Merge.Of(new ObjectMeta(ResourceVersion: meta.ResourceVersion, Finalizers: meta.Finalizers!.Value.Remove(finalizer)));
-            await api.PatchAsync(kind, meta.Namespace, meta.Name!, patch, null, cancellationToken);
+            await ObjectWrite.Finalizer(kind, o, finalizer, isSet: false).SendAsync(api.Background, cancellationToken);
         }
         catch (KubernetesException e) when (e.Fault is ApiFault.NotFound or ApiFault.Conflict)
         {

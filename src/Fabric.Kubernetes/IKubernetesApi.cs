@@ -13,6 +13,9 @@ namespace Fabric.Kubernetes;
 /// </remarks>
 public interface IKubernetesApi : IKubernetesReader
 {
+    /// <summary>The same API with a rate limit of its own. It is for writes that come in bursts, whose backlog must not delay other requests.</summary>
+    IKubernetesApi Background => this;
+
     /// <param name="newObject">The new object. Its metadata has the name, and no resourceVersion.</param>
     /// <returns>The object as it is stored.</returns>
     Task<T> CreateAsync<T>(ResourceKind<T> kind, T newObject, CancellationToken cancellationToken)

@@ -74,6 +74,18 @@ public sealed class ChangeSignal
         return false;
     }, cancellationToken);
 
+    /// <summary>As the other overload, but with at least <paramref name="minInterval"/> between two calls. A single change is not delayed.</summary>
+    public async Task SubscribeAsync(Action changed, TimeSpan minInterval, TimeProvider time, CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            var seen = Count;
+            changed();
+            await Task.Delay(minInterval, time, cancellationToken);
+            await WaitAsync(seen, cancellationToken);
+        }
+    }
+
     /// <summary>Completes when <paramref name="condition"/> holds. It is checked now and after each change.</summary>
     public async Task UntilAsync(Func<bool> condition, CancellationToken cancellationToken)
     {

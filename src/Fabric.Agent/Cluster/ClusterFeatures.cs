@@ -23,4 +23,15 @@ public static class ClusterFeatureRegistration
     public static IServiceCollection AddSingletonController(
         this IServiceCollection services, Func<IServiceProvider, LeaderTerm, ISingletonController> create) =>
         services.AddSingleton<SingletonControllerFactory>(s => term => create(s, term));
+
+    /// <summary>Registers a task that runs while this node is the leader, independently of the reconciliation rounds. It starts again in each term.</summary>
+    public static IServiceCollection AddLeaderTask(this IServiceCollection services, Func<IServiceProvider, CancellationToken, Task> run) =>
+        services.AddSingletonController((s, _) => new LeaderTask(token => run(s, token)));
+
+    private sealed class LeaderTask(Func<CancellationToken, Task> run) : ISingletonController
+    {
+        public Task WatchAsync(CancellationToken cancellationToken) => run(cancellationToken);
+
+        public Task<TimeSpan?> ReconcileAsync(CancellationToken cancellationToken) => Task.FromResult<TimeSpan?>(null);
+    }
 }

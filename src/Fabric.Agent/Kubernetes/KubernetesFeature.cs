@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Fabric.Actors;
 using Fabric.Agent.Base;
 using Fabric.Agent.Cluster;
 using Fabric.Agent.Dependencies;
@@ -24,7 +25,7 @@ internal static class KubernetesFeature
         })
         .AddSingleton<IKubernetesLink>(s => s.GetRequiredService<KubernetesLink>())
         .AddSingleton<Func<INetworkObjects>>(s => () =>
-            new KubernetesNetworkObjects(s.GetRequiredService<IKubernetesApi>(), s.GetRequiredService<TimeProvider>(), s.GetLogger<KubernetesNetworkObjects>()))
+            new KubernetesNetworkObjects(s.GetRequiredService<IKubernetesApi>(), s.GetRequiredService<WorkQueues>(), s.GetLogger<KubernetesNetworkObjects>()))
         .AddSingleton(s => s.GetRequiredService<KubernetesLink>().AnnotationReader)
         .AddSingleton(s => s.GetRequiredService<KubernetesLink>().CallObserver)
         .AddSingleton(s => s.GetRequiredService<KubernetesLink>().OwnNode)

@@ -27,6 +27,11 @@ public sealed class KubernetesApi : IKubernetesApi, IDisposable, IAsyncDisposabl
 
     private const double RequestsPerSecond = 20;
     private const int Burst = 80;
+
+    /// <summary>The leader writes for the whole cluster. kube-scheduler and tuned controller managers have limits of this size.</summary>
+    private const double BackgroundRequestsPerSecond = 100;
+    private const int BackgroundBurst = 200;
+
     private const int MaxPageRetries = 10;
 
     /// <summary>For a page that is throttled without a Retry-After.</summary>
@@ -45,12 +50,22 @@ public sealed class KubernetesApi : IKubernetesApi, IDisposable, IAsyncDisposabl
         _rateLimiter = new RequestRateLimiter(RequestsPerSecond, Burst, time);
         _continuity = new WatchContinuity(this);
         _connection = _connections.Acquire(this, target, time, random);
+        Background = new KubernetesApi(this);
+    }
+
+    private KubernetesApi(KubernetesApi owner)
+    {
+        (_connections, _connection, _continuity, _time, _random) = (owner._connections, owner._connection, owner._continuity, owner._time, owner._random);
+        _rateLimiter = new RequestRateLimiter(BackgroundRequestsPerSecond, BackgroundBurst, _time);
+        Background = this;
     }
 
     /// <param name="random">Returns a random number from 0 to 1. If null, the clock's last digits are used.</param>
     /// <exception cref="KubernetesException">The configuration can't be used; the message says what is missing. Transient.</exception>
     public static KubernetesApi Open(KubernetesTarget target, TimeProvider time, Func<double>? random = null) =>
         new(target, time, random ?? (() => time.GetTimestamp() % 1_000 / 1_000.0));
+
+    public IKubernetesApi Background { get; }
 
     /// <summary>The SHA-256 fingerprints of the cluster's certificate authorities. Empty if the system's are trusted.</summary>
     public ImmutableArray<string> CaFingerprints => _connection.CaFingerprints;

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Fabric.Actors;
 using Fabric.Cluster.Kubernetes;
 using Fabric.Kubernetes;
 using Fabric.KubernetesApi;
@@ -67,7 +68,7 @@ public sealed class KubernetesNetworkObjectTests
         await world.Until(() => api.Ready() == "True");
         await Task.Delay(TimeSpan.FromMinutes(1), world.Time);
         Assert.Equal(["PATCH networks.fabric.cni.dev/blue", "PUT networks.fabric.cni.dev/blue/status"], api.Writes);
-        Assert.Contains("the status of network blue can't be written", Assert.Single(world.Troubles), StringComparison.Ordinal);
+        Assert.Contains("the status of a network can't be written", Assert.Single(world.Troubles), StringComparison.Ordinal);
     });
 
     [Fact]
@@ -178,13 +179,14 @@ public sealed class KubernetesNetworkObjectTests
         api.Put("""{"subnets": [{"cidr": "10.9.0.0/24"}]}""");
         api.Put("""{"subnets": [{"cidr": "10.9.0.0/24"}]}""", "red");
         await world.Until(() => world.Troubles.Count == 1);
-        Assert.Contains("the status of network blue can't be written: PATCH networks.fabric.cni.dev/blue: a policy says no",
+        Assert.Contains("the status of a network can't be written: PATCH networks.fabric.cni.dev/blue: a policy says no",
             world.Troubles.Single(), StringComparison.Ordinal);
         var declined = api.Attempts;
         world.Start(2);
         await world.Until(() => world.Nodes.All(n => n.Mesh?.Joined.Count == 3) && api.Writes.Count == 2);
         await Task.Delay(TimeSpan.FromSeconds(100), world.Time);
-        Assert.InRange(api.Attempts - declined, 2, 5);
+        // After 1, 3, 7, 15, 31, 61 and 91 s.
+        Assert.Equal(7, api.Attempts - declined);
         Assert.Single(world.Troubles);
         api.Declines = null;
         await world.Until(() => api.Ready() == "True");
@@ -196,7 +198,8 @@ public sealed class KubernetesNetworkObjectTests
         var api = new ApiWorld(time);
         api.Install(ApiWorld.Definition);
         api.OnceBefore("WATCH", () => throw new InvalidOperationException("unexpected"));
-        var running = new CompositeNetworkObjects([new KubernetesNetworkObjects(api.Client, time, NullLogger.Instance)]).RunAsync(CancellationToken.None);
+        var objects = new KubernetesNetworkObjects(api.Client, new WorkQueues(time), NullLogger.Instance);
+        var running = new CompositeNetworkObjects([objects]).RunAsync(CancellationToken.None);
         await Task.Delay(TimeSpan.FromMinutes(1), time);
         Assert.Equal("unexpected", running.Exception?.InnerException?.Message);
     });
@@ -206,7 +209,7 @@ public sealed class KubernetesNetworkObjectTests
         var api = new ApiWorld(time);
         if (isInstalled)
             api.Install(ApiWorld.Definition);
-        var world = new NetworkWorld(time, w => new KubernetesNetworkObjects(api.Client, time, new CallbackLogger(w.Troubles.Add)));
+        var world = new NetworkWorld(time, w => new KubernetesNetworkObjects(api.Client, new WorkQueues(time), new CallbackLogger(w.Troubles.Add)));
         world.Start(0);
         world.Start(1);
         await world.Until(() => world.Nodes.All(n => n.Mesh?.Joined.Count == 2));

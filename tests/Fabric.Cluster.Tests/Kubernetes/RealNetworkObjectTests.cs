@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Fabric.Actors;
 using Fabric.Cluster.Kubernetes;
 using Fabric.Kubernetes;
 using Fabric.Lab;
@@ -14,6 +15,7 @@ public sealed class RealNetworkObjectTests : IAsyncLifetime
 
     private readonly CancellationTokenSource _term = new();
     private readonly List<string> _troubles = [];
+    private readonly EventLoop _loop = new("leader", static e => Assert.Fail(e.ToString()));
     private Fabric.Kubernetes.KubernetesApi? _api;
     private KubernetesNetworkObjects? _objects;
     private Task _run = Task.CompletedTask;
@@ -24,15 +26,16 @@ public sealed class RealNetworkObjectTests : IAsyncLifetime
             return Task.CompletedTask;
         SharedKubernetes.Server.Apply(File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "crds", "networks.yaml")));
         _api = Fabric.Kubernetes.KubernetesApi.Open(new KubernetesTarget(Kubeconfig: SharedKubernetes.Server.AdminKubeconfig), TimeProvider.System, () => 0.5);
-        _objects = new KubernetesNetworkObjects(_api, TimeProvider.System, new CallbackLogger(_troubles.Add));
-        _run = _objects.RunAsync(_term.Token);
+        _objects = new KubernetesNetworkObjects(_api, new WorkQueues(TimeProvider.System), new CallbackLogger(_troubles.Add));
+        _run = _loop.RunAsync(() => _objects.RunAsync(_term.Token));
         return Task.CompletedTask;
     }
 
     public async Task DisposeAsync()
     {
-        _term.Cancel();
+        _loop.Post(_ => _term.Cancel(), null);
         await _run;
+        await _loop.DisposeAsync();
         _api?.Dispose();
     }
 
@@ -65,6 +68,21 @@ public sealed class RealNetworkObjectTests : IAsyncLifetime
         Assert.Empty(_troubles);
     }
 
+    [SkippableFact]
+    public async Task Each_object_of_a_burst_gets_its_finalizer_and_its_status()
+    {
+        Skip.If(LabKubernetes.Missing is not null, LabKubernetes.Missing);
+        const int Count = 300;
+        SharedKubernetes.Server.Apply(string.Join("\n---\n", Enumerable.Range(0, Count).Select(i => $$$"""
+            {apiVersion: fabric.cni.dev/v1alpha1, kind: Network, metadata: {name: "burst-{{{i}}}"}, spec: {subnets: [{cidr: 10.9.0.0/24}]}}
+            """)));
+        var report = new NetworkReport(1, new Vni(4096), [], 0, true, "Created", "it has a VNI");
+        await AnswerAllUntilAsync(new NetworkResult(NeedsFinalizer: true, report), all => all.Count(s => s is { HasFinalizer: true, StatusVni: not null }) == Count);
+        await AnswerAllUntilAsync(new NetworkResult(NeedsFinalizer: false, null), all => !all.Any(s => s.HasFinalizer));
+        Kubectl("delete", "--raw", NetworkObject.Resource.Path(null));
+        Assert.Empty(_troubles);
+    }
+
     [SkippableTheory]
     [InlineData("[]")]
     [InlineData("[{}]")]
@@ -88,10 +106,22 @@ public sealed class RealNetworkObjectTests : IAsyncLifetime
 
     private static string Kubectl(params string[] arguments) => SharedKubernetes.Server.Kubectl(arguments);
 
-    private void Answer(NetworkObservation seen, NetworkResult answer) => _objects!.SetResults(
-        ImmutableSortedDictionary.Create<string, NetworkResult>(StringComparer.Ordinal).Add(seen.ObjectUid, answer));
+    private void Answer(NetworkObservation seen, NetworkResult answer) => _loop.Post(_ => _objects!.SetResults(
+        ImmutableSortedDictionary.Create<string, NetworkResult>(StringComparer.Ordinal).Add(seen.ObjectUid, answer)), null);
 
-    private async Task<NetworkObservation?> Until(Func<NetworkObservation?, bool> isTrue)
+    private Task AnswerAllUntilAsync(NetworkResult answer, Func<ImmutableArray<NetworkObservation>, bool> isDone) => _loop.RunAsync(async () =>
+    {
+        using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(2));
+        await _objects!.Changed.UntilAsync(() =>
+        {
+            if (_objects.Snapshot() is not { } all)
+                return false;
+            _objects.SetResults(all.ToImmutableSortedDictionary(s => s.ObjectUid, _ => answer, StringComparer.Ordinal));
+            return isDone(all);
+        }, deadline.Token);
+    });
+
+    private Task<NetworkObservation?> Until(Func<NetworkObservation?, bool> isTrue) => _loop.RunAsync(async () =>
     {
         using var deadline = new CancellationTokenSource(TimeSpan.FromSeconds(30));
         while (true)
@@ -101,5 +131,5 @@ public sealed class RealNetworkObjectTests : IAsyncLifetime
                 return seen;
             await _objects.Changed.WaitAsync(count, deadline.Token);
         }
-    }
+    });
 }

@@ -97,6 +97,18 @@ public sealed class TroubledServerTests : IAsyncLifetime
         Assert.Equal(expected, (await FailsAsync(FirstEventAsync(version))).Fault);
     }
 
+    [Fact]
+    public async Task A_backlog_of_background_requests_delays_no_other_request()
+    {
+        using var ending = new CancellationTokenSource();
+        var backlog = Enumerable.Range(0, 1_000).Select(_ => _api.Background.GetAsync(NamespaceObject.Resource, null, "default", ending.Token)).ToList();
+
+        await ListAsync(_api).WaitAsync(TimeSpan.FromMinutes(1));
+        Assert.False(backlog[^1].IsCompleted);
+        await ending.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => Task.WhenAll(backlog));
+    }
+
     private static Task<KubernetesException> FailsAsync(Task request) =>
         Assert.ThrowsAsync<KubernetesException>(() => request.WaitAsync(TimeSpan.FromMinutes(1)));
 

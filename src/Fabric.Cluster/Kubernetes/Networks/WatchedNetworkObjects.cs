@@ -10,19 +10,18 @@ namespace Fabric.Cluster.Kubernetes;
 public abstract class WatchedNetworkObjects<T> : INetworkObjects
     where T : class, IApiObject
 {
-    private readonly TimeProvider _time;
     private readonly DeletionCheck<T> _deletions;
-    private readonly ChangeSignal _resultsChanged = new();
-    private ImmutableSortedDictionary<string, NetworkResult> _results = ImmutableSortedDictionary<string, NetworkResult>.Empty;
+    private readonly ObjectWriter _writer;
     private (object? Objects, long Deletions) _cached;
     private ImmutableArray<NetworkObservation> _observations = [];
 
     /// <param name="log">Logs a failure once, however long it lasts.</param>
     /// <param name="isOptional">Whether the CRD is optional, so that its absence is not logged.</param>
-    protected WatchedNetworkObjects(IKubernetesApi api, ResourceKind<T> kind, string finalizer, TimeProvider time, ILogger log, bool isOptional = false)
+    protected WatchedNetworkObjects(IKubernetesApi api, ResourceKind<T> kind, string finalizer, WorkQueues queues, ILogger log, bool isOptional = false)
     {
-        (_time, _deletions) = (time, new DeletionCheck<T>(api, kind, finalizer, time, log));
-        Objects = new Informer<T, T>(api, kind, ObjectQuery.All, o => o, time, log) { LogsMissingKind = !isOptional };
+        _deletions = new DeletionCheck<T>(api, kind, finalizer, queues, log);
+        _writer = new ObjectWriter(api, queues, "network-objects", "the status of a network can't be written", log);
+        Objects = new Informer<T, T>(api, kind, ObjectQuery.All, o => o, queues.Time, log) { LogsMissingKind = !isOptional };
     }
 
     public ChangeSignal Changed => Objects.Changed;
@@ -39,10 +38,15 @@ public abstract class WatchedNetworkObjects<T> : INetworkObjects
         return _observations;
     }
 
-    public void SetResults(ImmutableSortedDictionary<string, NetworkResult> results)
+    // Every change of an object produces new results.
+    public virtual void SetResults(ImmutableSortedDictionary<string, NetworkResult> results)
     {
-        _results = results;
-        _resultsChanged.Raise();
+        foreach (var stored in Objects.Objects.Values)
+        {
+            foreach (var write in results.GetValueOrDefault(stored.Metadata.Uid!) is { } result ? PlanWrites(stored, result) : [])
+                _writer.Set(write);
+        }
+        _writer.Prune();
     }
 
     public async Task RunAsync(CancellationToken cancellationToken)
@@ -51,7 +55,7 @@ public abstract class WatchedNetworkObjects<T> : INetworkObjects
         {
             await TaskGroup.RunAsync(token =>
             [
-                Objects.RunAsync(token), WriteAsync(token), _deletions.RunAsync(Objects, o => o, token), _deletions.Changed.ForwardAsync(Changed, token),
+                Objects.RunAsync(token), _writer.RunAsync(token), _deletions.RunAsync(Objects, o => o, token), _deletions.Changed.ForwardAsync(Changed, token),
             ], cancellationToken);
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
@@ -62,23 +66,6 @@ public abstract class WatchedNetworkObjects<T> : INetworkObjects
     /// <summary>Extracts the requested network from an object.</summary>
     protected abstract NetworkObservation Observe(T stored);
 
-    /// <summary>Writes the results of reconciliation to the objects.</summary>
-    /// <param name="results">The results by object uid.</param>
-    /// <returns>The requeue delay, and whether a write failed. After a failure, even new results wait for that delay.</returns>
-    protected abstract Task<(TimeSpan? Next, bool HasFailed)> WriteAsync(
-        IEnumerable<T> objects, ImmutableSortedDictionary<string, NetworkResult> results, CancellationToken cancellationToken);
-
-    // Every change of an object produces new results, so waiting for results is enough.
-    private async Task WriteAsync(CancellationToken cancellationToken)
-    {
-        while (true)
-        {
-            var seen = _resultsChanged.Count;
-            var (next, hasFailed) = await WriteAsync(Objects.Objects.Values, _results, cancellationToken);
-            if (hasFailed)
-                await Task.Delay(next!.Value, _time, cancellationToken);
-            else
-                await _resultsChanged.WaitAsync(seen, next, _time, cancellationToken);
-        }
-    }
+    /// <summary>The next writes that make an object show its result.</summary>
+    protected abstract IEnumerable<ObjectWrite> PlanWrites(T stored, NetworkResult result);
 }

@@ -1,4 +1,5 @@
 using Fabric.Agent.Base;
+using Fabric.Agent.Cluster;
 using Fabric.Agent.Endpoints;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -21,5 +22,5 @@ internal static class BgpParts
     /// <summary>The parts that follow the BGP objects. They need a <see cref="BgpJournal"/> and an <see cref="IBgpSpeaker"/>.</summary>
     public static IServiceCollection AddBgpReconciler(this IServiceCollection services) => services
         .AddSingleton<BgpObjectSource>().AddSingleton<ServiceAddressSource>().AddSingleton<BgpInputReader>()
-        .AddPart<BgpReconciler>().AddPart<BgpStatusWriter>();
+        .AddPart<BgpReconciler>().AddLeaderTask((s, token) => s.Create<BgpStatusPublisher>().RunAsync(token));
 }

@@ -1,3 +1,4 @@
+using Fabric.Actors;
 using Fabric.Agent.Base;
 using Fabric.Agent.Cluster;
 using Fabric.Agent.Endpoints;
@@ -21,7 +22,7 @@ internal static class VirtualIpParts
         .AddClusterStream(AddressAssignments.Stream, VirtualIpStreams.AddressAssignments)
         .AddSingleton<Func<LeaderTerm, IAddressObjects?>>(s => term => s.GetService<IKubernetesApi>() is not { } api ? null
             : new KubernetesAddressObjects(api, s.GetServices<Func<LeaderTerm, IAddressClaimSource>>().Select(create => create(term)),
-                s.GetRequiredService<NodeOptions>().NodeName, term.Time, s.GetLogger<KubernetesAddressObjects>()))
+                s.GetRequiredService<NodeOptions>().NodeName, s.GetRequiredService<WorkQueues>(), s.GetLogger<KubernetesAddressObjects>()))
         .AddSingletonController((s, term) => new AddressController(term, s.GetRequiredService<Func<LeaderTerm, IAddressObjects?>>()(term),
             s.GetRequiredService<NodeOptions>().VirtualIps.IgnoresExcludeLabel))
         .AddSingleton(s =>

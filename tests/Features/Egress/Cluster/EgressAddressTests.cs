@@ -1,3 +1,4 @@
+using Fabric.Actors;
 using Fabric.Egress.Agent;
 using Fabric.Lab;
 using Fabric.Messages;
@@ -110,7 +111,7 @@ public sealed class EgressAddressTests
             NodeObjects = nodes,
             FollowAddresses = (w, term) =>
                 new KubernetesAddressObjects(api.Client, [new EgressClaimSource(term, api.Client, new CallbackLogger(w.Troubles.Add))], new NodeName("node-a"),
-                    time, new CallbackLogger(w.Troubles.Add)),
+                    new WorkQueues(time), new CallbackLogger(w.Troubles.Add)),
         };
         world.Start(0);
         await world.Until(() => world.Nodes.All(n => n.Mesh?.Joined.Count == 1));

@@ -1,3 +1,4 @@
+using Fabric.Actors;
 using Fabric.Lab;
 using Fabric.Messages;
 using Fabric.VirtualIps;
@@ -144,7 +145,8 @@ public sealed class AddressCandidatesTests
         var api = new AddressApi(time);
         var world = new NetworkWorld(time)
         {
-            FollowAddresses = (w, _) => new KubernetesAddressObjects(api.Client, [], new NodeName("node-0000"), time, new CallbackLogger(w.Troubles.Add)),
+            FollowAddresses = (w, _) =>
+                new KubernetesAddressObjects(api.Client, [], new NodeName("node-0000"), new WorkQueues(time), new CallbackLogger(w.Troubles.Add)),
             NodeObjects = new NodeObjects(),
             IgnoresExcludeLabel = ignoresLabel,
         };

@@ -1,3 +1,4 @@
+using Fabric.Actors;
 using Fabric.Lab;
 using Fabric.Messages;
 using Fabric.VirtualIps;
@@ -95,7 +96,8 @@ public sealed class AddressPlacementTests
         var api = new AddressApi(time);
         var world = new NetworkWorld(time)
         {
-            FollowAddresses = (w, _) => new KubernetesAddressObjects(api.Client, [], new NodeName("node-0000"), time, new CallbackLogger(w.Troubles.Add)),
+            FollowAddresses = (w, _) =>
+                new KubernetesAddressObjects(api.Client, [], new NodeName("node-0000"), new WorkQueues(time), new CallbackLogger(w.Troubles.Add)),
         };
         for (var number = 0; number < 3; number++)
             world.Start(number);

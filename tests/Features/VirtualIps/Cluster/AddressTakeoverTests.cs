@@ -1,3 +1,4 @@
+using Fabric.Actors;
 using Fabric.Lab;
 using Fabric.Messages;
 using Fabric.VirtualIps;
@@ -143,7 +144,8 @@ public sealed class AddressTakeoverTests
         var api = new AddressApi(time);
         var world = new NetworkWorld(time)
         {
-            FollowAddresses = (w, _) => new KubernetesAddressObjects(api.Client, [], new NodeName("node-0000"), time, new CallbackLogger(w.Troubles.Add)),
+            FollowAddresses = (w, _) =>
+                new KubernetesAddressObjects(api.Client, [], new NodeName("node-0000"), new WorkQueues(time), new CallbackLogger(w.Troubles.Add)),
         };
         for (var number = 0; number < 2; number++)
             world.Start(number);

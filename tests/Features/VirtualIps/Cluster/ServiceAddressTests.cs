@@ -1,3 +1,4 @@
+using Fabric.Actors;
 using Fabric.Lab;
 using Fabric.Messages;
 using Fabric.VirtualIps;
@@ -205,7 +206,8 @@ public sealed class ServiceAddressTests
         var api = new AddressApi(time, hasPools);
         var world = new NetworkWorld(time)
         {
-            FollowAddresses = (w, _) => new KubernetesAddressObjects(api.Client, [], new NodeName("node-a"), time, new CallbackLogger(w.Troubles.Add)),
+            FollowAddresses = (w, _) =>
+                new KubernetesAddressObjects(api.Client, [], new NodeName("node-a"), new WorkQueues(time), new CallbackLogger(w.Troubles.Add)),
         };
         world.Start(0);
         world.Start(1);

@@ -54,11 +54,8 @@ internal sealed record BgpAdvertisementSpec(
 
 internal sealed record BgpObjectStatus(long? ObservedGeneration = null, ImmutableArray<ObjectCondition>? Conditions = null);
 
-internal sealed record BgpStatusPatch(ObjectMeta Metadata, BgpObjectStatus Status);
-
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
     Converters = [typeof(KubernetesTimeConverter)])]
 [JsonSerializable(typeof(BgpPeerObject))]
 [JsonSerializable(typeof(BgpAdvertisementObject))]
-[JsonSerializable(typeof(BgpStatusPatch))]
 internal sealed partial class BgpObjectJson : JsonSerializerContext;

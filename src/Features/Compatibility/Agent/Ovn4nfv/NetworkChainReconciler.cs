@@ -22,21 +22,21 @@ namespace Fabric.Compatibility.Agent;
 /// could claim another pod's address for it. So this node trusts the API server's data about its own pods only if the journal agrees.
 /// </remarks>
 public sealed class NetworkChainReconciler(IKubernetesApi api, KnownPods pods, NodeName node, NodeProjection projection, IEntityHost host, ChainRoutes routes,
-    Func<CniSettings> settings, TimeProvider time, ILogger<NetworkChainReconciler> log) : IAgentPart
+    Func<CniSettings> settings, WorkQueues queues, ILogger<NetworkChainReconciler> log) : IAgentPart
 {
     /// <summary>How soon a deleted route is restored.</summary>
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(10);
 
-    private readonly ChainWatcher _chains = new(api, time);
+    private readonly ChainWatcher _chains = new(api, queues.Time);
     private readonly Informer<NamespaceObject, NamespaceObject> _namespaces = new(
-        api, NamespaceObject.Resource, ObjectQuery.All, o => o, time, NullLogger.Instance) { ListsFromCache = true };
+        api, NamespaceObject.Resource, ObjectQuery.All, o => o, queues.Time, NullLogger.Instance) { ListsFromCache = true };
 
-    private readonly Ovn4nfvWarnings _warnings = new(api, Ovn4nfvKind.All.Single(k => !k.IsNetwork), node, time);
-    private readonly AsyncSignal _wake = new();
+    private readonly Ovn4nfvWrites _writes = new(Ovn4nfvKind.All.Single(k => !k.IsNetwork), node, queues.Time);
+    private readonly ObjectWriter _events = new(api, queues, "events", "the Event for a NetworkChaining can't be written", log);
+    private readonly WorkQueue _queue = queues.Create(new WorkQueueOptions("network-chains") { Applies = "service chains" });
     private readonly Dictionary<AttachmentId, string> _routeErrors = [];
-    private string? _fault;
 
     /// <summary>Watches the objects until cancelled.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
@@ -45,15 +45,16 @@ public sealed class NetworkChainReconciler(IKubernetesApi api, KnownPods pods, N
         void WakeIfChanged()
         {
             if (!ReferenceEquals(networks, projection.State.Networks) || !ReferenceEquals(ports, projection.State.Ports))
-                _wake.Set();
+                _queue.Add();
         }
         projection.Changed += WakeIfChanged;
         try
         {
             await TaskGroup.RunAsync(token =>
             [
-                _chains.RunAsync(token), WatchNamespacesAsync(token), _chains.Changed.SubscribeAsync(_wake.Set, token),
-                _namespaces.Changed.SubscribeAsync(_wake.Set, token), pods.CacheChanged.SubscribeAsync(_wake.Set, token), ReconcileLoopAsync(token),
+                _chains.RunAsync(token), WatchNamespacesAsync(token), _chains.Changed.SubscribeAsync(_queue.Add, token),
+                _namespaces.Changed.SubscribeAsync(_queue.Add, token), pods.CacheChanged.SubscribeAsync(_queue.Add, token),
+                _events.RunAsync(token), _queue.RunAsync(ReconcileAsync, token),
             ], cancellationToken);
         }
         finally
@@ -61,17 +62,17 @@ public sealed class NetworkChainReconciler(IKubernetesApi api, KnownPods pods, N
             projection.Changed -= WakeIfChanged;
         }
 
-        async Task ReconcileLoopAsync(CancellationToken stopping)
+        async ValueTask<WorkResult> ReconcileAsync(CancellationToken stopping)
         {
-            while (true)
-            {
-                await _wake.WaitAsync(PollInterval, time, stopping);
-                (networks, ports) = (projection.State.Networks, projection.State.Ports);
-                // Keep the current state while the API server is unavailable.
-                if (_chains.Snapshot() is { } chains && (_namespaces.HasSynced || !chains.Any(SelectsPods)))
-                    await JournalAsync(chains, stopping);
-                await SetRoutesAsync(stopping);
-            }
+            (networks, ports) = (projection.State.Networks, projection.State.Ports);
+            var chains = _chains.Snapshot();
+            // Keep the current state while the API server is unavailable.
+            if (chains is { } known && (_namespaces.HasSynced || !known.Any(SelectsPods)))
+                await JournalAsync(known);
+            await SetRoutesAsync(stopping);
+            var isInUse = chains is { IsEmpty: false } || networks.Values.Any(n => n.Transits is { IsEmpty: false })
+                || ports.Values.Any(p => p.Request?.Chains is not null);
+            return WorkResult.RequeueAfter(isInUse ? PollInterval : null);
         }
     }
 
@@ -85,8 +86,7 @@ public sealed class NetworkChainReconciler(IKubernetesApi api, KnownPods pods, N
     private static bool SelectsPods((Ovn4nfvObject Object, NetworkChain? Chain, ChainPlan? Plan, string? Fault) chain) =>
         chain.Chain is { } spec && spec.Left.Concat(spec.Right).Any(e => e.PodSelector is not null);
 
-    private async Task JournalAsync(
-        ImmutableArray<(Ovn4nfvObject Object, NetworkChain? Chain, ChainPlan? Plan, string? Fault)> chains, CancellationToken cancellationToken)
+    private async Task JournalAsync(ImmutableArray<(Ovn4nfvObject Object, NetworkChain? Chain, ChainPlan? Plan, string? Fault)> chains)
     {
         var transits = new List<(NetworkName Network, TransitPod Transit, ObjectRef Object)>();
         var configs = new Dictionary<AttachmentId, (ServiceChainConfig Config, ObjectRef Object)>();
@@ -113,8 +113,9 @@ public sealed class NetworkChainReconciler(IKubernetesApi api, KnownPods pods, N
                 .. AddEndPods(plan, chain!.Left, isLeft: true, cause), .. AddEndPods(plan, chain.Right, isLeft: false, cause),
             ];
             if (missing.Length > 0)
-                await WarnAsync(stored, "PodNotOnNetwork", $"node {node}: {string.Join("; ", missing)}", cancellationToken);
+                _events.Set(_writes.Warning(stored, "PodNotOnNetwork", $"node {node}: {string.Join("; ", missing)}"));
         }
+        _events.Prune();
         foreach (var joined in projection.State.Networks.Values.ToArray())
         {
             var desired = transits.Where(t => t.Network == joined.Network).OrderBy(t => t.Transit.Address).ToArray();
@@ -193,21 +194,6 @@ public sealed class NetworkChainReconciler(IKubernetesApi api, KnownPods pods, N
                 _routeErrors.Remove(first);
             else if (_routeErrors.GetValueOrDefault(first) != error)
                 log.LogWarning("the chain routes of pod {Pod} can't be configured; retrying: {Reason}", request.Pod, _routeErrors[first] = error);
-        }
-    }
-
-    private async Task WarnAsync(Ovn4nfvObject stored, string reason, string message, CancellationToken cancellationToken)
-    {
-        try
-        {
-            await _warnings.WriteAsync(stored, reason, message, cancellationToken);
-        }
-        catch (KubernetesException e)
-        {
-            // Do not let this failure block the other chains.
-            if (_fault != e.Message)
-                log.LogWarning("{Problem}; the Event for NetworkChaining {Chain} can't be written: {Reason}",
-                    message, ObjectKey.Of(stored), _fault = e.Message);
         }
     }
 }

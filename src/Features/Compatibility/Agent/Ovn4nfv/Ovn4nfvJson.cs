@@ -10,5 +10,4 @@ namespace Fabric.Compatibility.Agent;
     RespectRequiredConstructorParameters = false,
     Converters = [typeof(KubernetesTimeConverter)])]
 [JsonSerializable(typeof(Ovn4nfvObject))]
-[JsonSerializable(typeof(StatusPatch))]
 internal sealed partial class Ovn4nfvJson : JsonSerializerContext;

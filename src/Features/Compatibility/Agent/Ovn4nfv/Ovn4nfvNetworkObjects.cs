@@ -1,4 +1,4 @@
-using System.Collections.Immutable;
+using Fabric.Actors;
 using Fabric.Cluster;
 using Fabric.Cluster.Kubernetes;
 using Fabric.Kubernetes;
@@ -10,24 +10,12 @@ namespace Fabric.Compatibility.Agent;
 /// <summary>The objects of one ovn4nfv kind, each of which defines a virtual network.</summary>
 /// <remarks>A kind that can't be read must not block other kinds, so it counts as empty until it can be read.</remarks>
 /// <param name="node">The node that the Events name as their source.</param>
-public sealed class Ovn4nfvNetworkObjects(IKubernetesApi api, Ovn4nfvKind kind, NodeName node, TimeProvider time, ILogger log)
-    : WatchedNetworkObjects<Ovn4nfvObject>(api, kind.Resource, kind.Finalizer, time, log, isOptional: true)
+public sealed class Ovn4nfvNetworkObjects(IKubernetesApi api, Ovn4nfvKind kind, NodeName node, WorkQueues queues, ILogger log)
+    : WatchedNetworkObjects<Ovn4nfvObject>(api, kind.Resource, kind.Finalizer, queues, log, isOptional: true)
 {
-    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(5);
+    private readonly Ovn4nfvWrites _writes = new(kind, node, queues.Time);
 
-    private readonly Ovn4nfvObjectWriter _writer = new(api, kind, node, time, log);
-
-    protected override async Task<(TimeSpan? Next, bool HasFailed)> WriteAsync(
-        IEnumerable<Ovn4nfvObject> objects, ImmutableSortedDictionary<string, NetworkResult> results, CancellationToken cancellationToken)
-    {
-        var isDone = true;
-        foreach (var stored in objects)
-        {
-            if (results.GetValueOrDefault(stored.Metadata.Uid!) is { } result)
-                isDone &= await _writer.TryWriteAsync(stored, result, cancellationToken);
-        }
-        return isDone ? (null, false) : (RetryDelay, true);
-    }
+    protected override IEnumerable<ObjectWrite> PlanWrites(Ovn4nfvObject stored, NetworkResult result) => _writes.For(stored, result);
 
     protected override NetworkObservation Observe(Ovn4nfvObject stored)
     {

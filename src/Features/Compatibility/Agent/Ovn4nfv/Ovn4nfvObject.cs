@@ -65,7 +65,7 @@ public sealed record Ovn4nfvKind(
 
     /// <summary>The VNI of the object's network; null while it has none.</summary>
     public static Vni? VniOf(Ovn4nfvObject stored) =>
-        Vni.TryParse(stored.Metadata.Annotations?.GetValueOrDefault(Ovn4nfvObjectWriter.VniKey), null, out var vni) ? vni : null;
+        Vni.TryParse(stored.Metadata.Annotations?.GetValueOrDefault(Ovn4nfvWrites.VniKey), null, out var vni) ? vni : null;
 
     private static ResourceKind<Ovn4nfvObject> NamespacedKind(string group, string version, string kind, string plural) =>
         new(group, version, kind, plural, IsNamespaced: true, Ovn4nfvJson.Default.Ovn4nfvObject);

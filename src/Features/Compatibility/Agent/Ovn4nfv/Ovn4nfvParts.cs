@@ -1,3 +1,4 @@
+using Fabric.Actors;
 using Fabric.Agent.Base;
 using Fabric.Agent.Cluster;
 using Fabric.Agent.Options;
@@ -23,11 +24,11 @@ internal static class Ovn4nfvParts
         })
         .AddSingleton<Func<INetworkObjects>>(s => () =>
         {
-            var (api, time, log) = (s.GetRequiredService<IKubernetesApi>(), s.GetRequiredService<TimeProvider>(), s.GetLogger<Ovn4nfvNetworkObjects>());
+            var (api, queues, log) = (s.GetRequiredService<IKubernetesApi>(), s.GetRequiredService<WorkQueues>(), s.GetLogger<Ovn4nfvNetworkObjects>());
             var node = s.GetRequiredService<NodeOptions>().NodeName;
             return new CompositeNetworkObjects([.. Ovn4nfvKind.All.Select(kind => kind.IsNetwork
-                ? new Ovn4nfvNetworkObjects(api, kind, node, time, log)
-                : (INetworkObjects)new ChainStatusWriter(api, kind, node, time, log))]);
+                ? new Ovn4nfvNetworkObjects(api, kind, node, queues, log)
+                : (INetworkObjects)new ChainObjects(api, kind, node, queues, log))]);
         })
         .AddPart(s =>
         {

@@ -24,6 +24,9 @@ public sealed class ProviderNetworks : IAgentPart, INetworkUplinks
     /// <summary>How soon a deleted port is restored.</summary>
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(5);
 
+    /// <summary>Without provider networks, a pass only looks for ports that an earlier agent has left.</summary>
+    private static readonly TimeSpan IdleInterval = TimeSpan.FromMinutes(1);
+
     private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(10), UplinkTimeout = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan FirstListTimeout = TimeSpan.FromSeconds(15);
@@ -40,8 +43,9 @@ public sealed class ProviderNetworks : IAgentPart, INetworkUplinks
     private readonly long _createdAt;
     private readonly ILogger _log;
     private readonly Informer<Ovn4nfvObject, Ovn4nfvObject> _objects;
-    private readonly Ovn4nfvWarnings _warnings;
-    private readonly AsyncSignal _wake = new();
+    private readonly Ovn4nfvWrites _writes;
+    private readonly ObjectWriter _events;
+    private readonly WorkQueue _queue;
     private readonly ChangeSignal _passEnded = new();
 
     /// <summary>The journal position at which each interface was first found unused.</summary>
@@ -50,20 +54,25 @@ public sealed class ProviderNetworks : IAgentPart, INetworkUplinks
     /// <summary>The VLAN interfaces that the agent created, including those from before a restart.</summary>
     private readonly HashSet<InterfaceName> _createdVlans = [.. VlanInterfaces.List()];
     private ImmutableSortedDictionary<Vni, NetworkUplink> _uplinks = ImmutableSortedDictionary<Vni, NetworkUplink>.Empty;
-    private string? _lastError;
 
     /// <summary>The networks whose objects the last complete pass has seen, whether or not it could attach their interfaces.</summary>
     private HashSet<Vni> _reconciled = [];
 
     public ProviderNetworks(IKubernetesApi api, OwnNode ownNode, NodeName node, NodeProjection projection, IEntityHost host, Reconciler reconciler,
-        UplinkPorts ports, TimeProvider time, ILogger<ProviderNetworks> log)
+        UplinkPorts ports, WorkQueues queues, ILogger<ProviderNetworks> log)
     {
+        var time = queues.Time;
         (_ownNode, _node, _projection, _host, _reconciler, _ports, _time, _log) = (ownNode, node, projection, host, reconciler, ports, time, log);
         _createdAt = time.GetTimestamp();
         // No logger: the leader reports watch failures for all nodes, and a cluster that never had ovn4nfv lacks the CRD.
         _objects =
             new Informer<Ovn4nfvObject, Ovn4nfvObject>(api, s_kind.Resource, ObjectQuery.All, o => o, time, NullLogger.Instance) { ListsFromCache = true };
-        _warnings = new Ovn4nfvWarnings(api, s_kind, node, time);
+        _writes = new Ovn4nfvWrites(s_kind, node, time);
+        _events = new ObjectWriter(api, queues, "events", "the Event on a ProviderNetwork can't be written", log);
+        _queue = queues.Create(new WorkQueueOptions("provider-networks")
+        {
+            Problem = "the interfaces of provider networks can't be reconciled", Applies = "provider networks", MaxBackoff = PollInterval,
+        }, log);
     }
 
     public NetworkUplink? UplinkOf(Vni network) => _uplinks.GetValueOrDefault(network);
@@ -84,15 +93,15 @@ public sealed class ProviderNetworks : IAgentPart, INetworkUplinks
         void WakeIfChanged()
         {
             if (!ReferenceEquals(networks, _projection.State.Networks))
-                _wake.Set();
+                _queue.Retry();
         }
         _projection.Changed += WakeIfChanged;
         try
         {
             await TaskGroup.RunAsync(token =>
             [
-                _objects.RunAsync(token), _objects.Changed.SubscribeAsync(_wake.Set, token), _ownNode.Changed.SubscribeAsync(_wake.Set, token),
-                ReconcileLoopAsync(token),
+                _objects.RunAsync(token), _objects.Changed.SubscribeAsync(_queue.Retry, token), _ownNode.Changed.SubscribeAsync(_queue.Retry, token),
+                _events.RunAsync(token), _queue.RunAsync(RunPassAsync, token),
             ], cancellationToken);
         }
         finally
@@ -100,17 +109,13 @@ public sealed class ProviderNetworks : IAgentPart, INetworkUplinks
             _projection.Changed -= WakeIfChanged;
         }
 
-        async Task ReconcileLoopAsync(CancellationToken stopping)
+        async ValueTask<WorkResult> RunPassAsync(CancellationToken stopping)
         {
-            while (true)
-            {
-                await _wake.WaitAsync(PollInterval, _time, stopping);
-                networks = _projection.State.Networks;
-                // Keep the current state while the API server is unavailable.
-                if (_objects.HasSynced && _ownNode.Current is { } ownNode)
-                    await TryReconcileAsync(ownNode, stopping);
-                _passEnded.Raise();
-            }
+            networks = _projection.State.Networks;
+            // Keep the current state while the API server is unavailable.
+            var result = _objects.HasSynced && _ownNode.Current is { } ownNode ? await ReconcileAsync(ownNode, stopping) : WorkResult.Done;
+            _passEnded.Raise();
+            return result;
         }
     }
 
@@ -133,20 +138,21 @@ public sealed class ProviderNetworks : IAgentPart, INetworkUplinks
         ? vni == network.Vni
         : stored.Status?.State is null or "Created" && stored.Metadata.Name == network.Network.Value;
 
-    private async Task TryReconcileAsync(NodeObject ownNode, CancellationToken cancellationToken)
+    private async Task<WorkResult> ReconcileAsync(NodeObject ownNode, CancellationToken cancellationToken)
     {
         try
         {
             await AttachUplinksAsync(ownNode, cancellationToken);
             await JournalUplinksAsync();
             await ReleaseUnusedAsync(cancellationToken);
+            var isIdle = _objects.Objects.IsEmpty && _unusedSince.Count == 0 && _reconciler.IsInSync
+                && _projection.State.Networks.Values.All(n => n.Uplink is null);
+            return WorkResult.RequeueAfter(isIdle ? IdleInterval : PollInterval);
         }
         catch (Exception e) when (e is SwitchException or NetlinkException)
         {
-            // The next pass retries. An Open vSwitch outage is reported elsewhere.
-            if (e is not SwitchException { IsTransient: true } && _lastError != e.Message)
-                _log.LogWarning("the interfaces of provider networks can't be reconciled: {Reason}", e.Message);
-            _lastError = e.Message;
+            // An Open vSwitch outage is reported elsewhere.
+            return e is SwitchException { IsTransient: true } ? WorkResult.RequeueAfter(PollInterval) : WorkResult.FailedIf(e.Message);
         }
     }
 
@@ -171,15 +177,11 @@ public sealed class ProviderNetworks : IAgentPart, INetworkUplinks
                 ? $"{name}{(vlan is null ? "" : $" with VLAN {vlan}")} is already attached to another network"
                 : await AddAsync(name, cancellationToken);
             if (fault is null)
-            {
-                _warnings.Forget(stored);
                 uplinks[vni] = new NetworkUplink(name, _ports.Read()[name], vlan);
-            }
             else
-            {
-                await WarnAsync(stored, $"node {_node}: {fault}", cancellationToken);
-            }
+                _events.Set(_writes.Warning(stored, "InterfaceNotJoined", $"node {_node}: {fault}"));
         }
+        _events.Prune();
         _uplinks = uplinks.ToImmutable();
         _reconciled = [.. objects.Select(Ovn4nfvKind.VniOf).OfType<Vni>()];
     }
@@ -215,21 +217,6 @@ public sealed class ProviderNetworks : IAgentPart, INetworkUplinks
         {
             await _ports.RemoveAsync(name, cancellationToken);
             return e.Message;
-        }
-    }
-
-    private async Task WarnAsync(Ovn4nfvObject stored, string message, CancellationToken cancellationToken)
-    {
-        try
-        {
-            await _warnings.WriteAsync(stored, "InterfaceNotJoined", message, cancellationToken);
-        }
-        catch (KubernetesException e)
-        {
-            // Do not let this failure block the other networks.
-            if (_lastError != e.Message)
-                _log.LogWarning("{Problem}; the Event on ProviderNetwork {Network} can't be written: {Reason}",
-                    message, ObjectKey.Of(stored), _lastError = e.Message);
         }
     }
 

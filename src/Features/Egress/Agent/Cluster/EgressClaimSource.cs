@@ -20,7 +20,7 @@ public sealed class EgressClaimSource(LeaderTerm term, IKubernetesApi api, ILogg
 
     public IEnumerable<ClaimObject> Objects => _objects.Objects.Values.Select(e => new ClaimObject(Read(e), EgressAddressObject.Resource.ApiVersion,
         (status, all) => EgressStatus.BuildPatch(e, status, all, term.Time.GetUtcNow()),
-        (patch, token) => api.PatchAsync(EgressAddressObject.Resource, null, e.Metadata.Name!, patch, "status", token)));
+        (client, patch, token) => client.PatchAsync(EgressAddressObject.Resource, null, e.Metadata.Name!, patch, "status", token)));
 
     public ImmutableArray<AddressClaim>? Claims(IReadOnlyList<AddressPoolObject> pools) => !_objects.HasSynced ? null
         : [.. _objects.Objects.Values.Select(e => Read(e) with { Pools = [.. pools.Where(p => PoolMatches(p, e.Metadata)).Select(p => p.Metadata.Name!)] })];

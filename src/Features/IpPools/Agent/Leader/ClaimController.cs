@@ -23,13 +23,14 @@ internal sealed class ClaimController
     private readonly ClaimPublisher _publisher;
     private (object? State, long Changes) _reconciled;
 
-    public ClaimController(
-        LeaderTerm term, IKubernetesApi api, KnownNamespaces namespaces, PoolWatch pools, KubernetesLink kubernetes, ILogger<ClaimController> log)
+    public ClaimController(LeaderTerm term, IKubernetesApi api, KnownNamespaces namespaces, PoolWatch pools, KubernetesLink kubernetes, WorkQueues queues,
+        ILogger<ClaimController> log)
     {
         (_term, _namespaces, _pools, _allocator) = (term, namespaces, pools, term.Entities.Get(IpAllocator.Stream));
-        (_missing, _waiting, _writer) = (new(term.Time), new(term.Time), new(api, term.Time, log));
-        _publisher = new ClaimPublisher(_writer, kubernetes);
-        _deletions = new(api, PodIPClaimObject.Resource, ObjectWriter.Finalizer, term.Time, log);
+        (_missing, _waiting) = (new(term.Time), new(term.Time));
+        _writer = new(api, queues, "claim-objects", "a PodIPClaim can't be updated; retrying", log);
+        _publisher = new ClaimPublisher(_writer, kubernetes, term.Time);
+        _deletions = new(api, PodIPClaimObject.Resource, ProtectionFinalizer.Name, queues, log);
         _objects = new(api, PodIPClaimObject.Resource, ObjectQuery.All, ObservedClaim.Of, term.Time, log)
         {
             IsOptional = true,
@@ -144,7 +145,7 @@ internal sealed class ClaimController
             else if (_pools.Find(observed.Request.Pool) is { IsDeleting: true })
                 refusals[observed.Key] = $"PodIPPool {observed.Request.Pool} is being deleted: name another pool";
             // A request for a specific address does not wait for the finalizer, because a claim for any address could take it meanwhile.
-            else if (ObjectWriter.HasFinalizer(observed.Object) || !observed.Request.Addresses.IsEmpty)
+            else if (ProtectionFinalizer.IsSetOn(observed.Object) || !observed.Request.Addresses.IsEmpty)
                 requests.Add(observed.RequestWithStatusAddresses);
         }
         foreach (var batch in requests.OrderByDescending(request => request.Addresses.Length).Chunk(IpAllocator.MaxEventsPerCommit))
@@ -174,7 +175,7 @@ internal sealed class ClaimController
         var (expired, next) = _waiting.Update(
             waiting.ToImmutableSortedDictionary(observed => observed.Key, observed => observed.Object.Status!.Waiting!), WaitingPodReporter.Lifetime);
         changed.ForEach(observed => _publisher.Update(observed, Find(observed), refusals.GetValueOrDefault(observed.Key), expired.ContainsKey(observed.Key)));
-        _writer.Commit();
+        _writer.Prune();
         return next;
     }
 }

@@ -2,11 +2,12 @@ using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using System.Text.Json.Nodes;
 using Fabric.Agent.Kubernetes;
+using Fabric.Kubernetes;
 
 namespace Fabric.IpPools.Agent;
 
 /// <summary>Plans the writes that make PodIPClaim objects show the cluster's claims.</summary>
-internal sealed class ClaimPublisher(ObjectWriter writer, KubernetesLink kubernetes)
+internal sealed class ClaimPublisher(ObjectWriter writer, KubernetesLink kubernetes, TimeProvider time)
 {
     /// <summary>The objects that are up to date, each with the claim that it shows.</summary>
     private readonly ConditionalWeakTable<ObservedClaim, IpClaim> _inSync = [];
@@ -18,8 +19,8 @@ internal sealed class ClaimPublisher(ObjectWriter writer, KubernetesLink kuberne
     public void Create(string key, IpClaim claim)
     {
         var (ns, name) = ObservedClaim.ParseKey(key);
-        var metadata = ClaimOwnership.MetadataFor(claim.Owner!, null) with { Name = name, Namespace = ns, Finalizers = [ObjectWriter.Finalizer] };
-        writer.Create(PodIPClaimObject.Resource, new PodIPClaimObject(metadata, new PodIPClaimSpec(claim.Pool, TextsOf(claim))));
+        var metadata = ClaimOwnership.MetadataFor(claim.Owner!, null) with { Name = name, Namespace = ns, Finalizers = [ProtectionFinalizer.Name] };
+        writer.Set(ObjectWrite.Create(PodIPClaimObject.Resource, new PodIPClaimObject(metadata, new PodIPClaimSpec(claim.Pool, TextsOf(claim)))));
     }
 
     /// <param name="refusal">Why an object has no claim.</param>
@@ -29,11 +30,11 @@ internal sealed class ClaimPublisher(ObjectWriter writer, KubernetesLink kuberne
         var (o, isStale) = (observed.Object, ClaimOwnership.IsStale(observed, claim));
         var waiting = hasWaitExpired || claim?.Binding?.Pod.Uid == o.Status?.Waiting?.Uid ? null : o.Status?.Waiting;
         if (isStale && !observed.IsDeleting)
-            writer.Delete(PodIPClaimObject.Resource, o);
-        else if (observed.IsDeleting ? claim is null || isStale : !ObjectWriter.HasFinalizer(o))
-            writer.SetFinalizer(PodIPClaimObject.Resource, o, isSet: !observed.IsDeleting);
+            writer.Set(ObjectWrite.Delete(PodIPClaimObject.Resource, o));
+        else if (observed.IsDeleting ? claim is null || isStale : !ProtectionFinalizer.IsSetOn(o))
+            ProtectionFinalizer.Update(writer, PodIPClaimObject.Resource, o, isSet: !observed.IsDeleting);
         else if (claim?.Owner is { } owner && owner != observed.CreatedFor && !observed.IsDeleting && !observed.Replaces(claim))
-            writer.SetMetadata(PodIPClaimObject.Resource, o, ClaimOwnership.MetadataFor(owner, observed));
+            writer.Set(ObjectWrite.Metadata(PodIPClaimObject.Resource, o, ClaimOwnership.MetadataFor(owner, observed)));
         else if (claim is not null)
             SetStatus(observed, claim, ConditionOf(observed, claim), waiting);
         else if ((observed.Fault ?? refusal) is { } message)
@@ -77,12 +78,14 @@ internal sealed class ClaimPublisher(ObjectWriter writer, KubernetesLink kuberne
         // The pod's node does not watch the objects.
         if (claim?.Binding is { } binding && !observed.IsDeleting && observed.Replaces(claim) && oldReady != ready)
             kubernetes.Report(binding.Pod, MissedPoolReporter.PoolIgnored, $"PodIPClaim {observed.Key} asks for other addresses, but {ready.Message}");
-        var status = new JsonObject
+        writer.Set(ObjectWrite.Status(PodIPClaimObject.Resource, o, (ready, string.Join(',', addresses), pod, node, waiting), () =>
         {
-            ["addresses"] = new JsonArray([.. addresses.Select(text => JsonValue.Create(text))]), ["mac"] = mac, ["pod"] = pod, ["node"] = node,
-        };
-        if (waiting is null)
-            status["waiting"] = null;
-        writer.SetStatus(PodIPClaimObject.Resource, o, old.Conditions, ready, status);
+            var status = ready.ToStatus(o, old.Conditions, time.GetUtcNow());
+            status["addresses"] = new JsonArray([.. addresses.Select(text => JsonValue.Create(text))]);
+            (status["mac"], status["pod"], status["node"]) = (mac, pod, node);
+            if (waiting is null)
+                status["waiting"] = null;
+            return status;
+        }));
     }
 }

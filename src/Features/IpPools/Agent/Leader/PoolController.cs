@@ -8,14 +8,14 @@ using Microsoft.Extensions.Logging;
 namespace Fabric.IpPools.Agent;
 
 /// <summary>Applies the PodIPPool objects, and releases the address blocks and PodIPClaims of removed nodes. Runs on the leader.</summary>
-internal sealed class PoolController(LeaderTerm term, PoolWatch poolWatch, IKubernetesApi api, ILogger<PoolController> log)
+internal sealed class PoolController(LeaderTerm term, PoolWatch poolWatch, IKubernetesApi api, WorkQueues queues, ILogger<PoolController> log)
 {
     private static readonly TimeSpan s_contactedLifetime = TimeSpan.FromSeconds(10);
 
     private readonly ClusterEntity<Allocations> _allocator = term.Entities.Get(IpAllocator.Stream);
     private readonly QuarantineTimer<Cidr, BlockRelease> _quarantine = new(term.Time);
-    private readonly DeletionCheck<PodIPPoolObject> _deletions = new(api, PodIPPoolObject.Resource, ObjectWriter.Finalizer, term.Time, log);
-    private readonly ObjectWriter _writer = new(api, term.Time, log);
+    private readonly DeletionCheck<PodIPPoolObject> _deletions = new(api, PodIPPoolObject.Resource, ProtectionFinalizer.Name, queues, log);
+    private readonly ObjectWriter _writer = new(api, queues, "pool-objects", "a PodIPPool can't be updated; retrying", log);
     private (ImmutableArray<UsedRange> Hosts, long ReadAt)? _contacted;
 
     /// <summary>Returns the claims that wait for a pool; null while they are unknown.</summary>
@@ -95,7 +95,7 @@ internal sealed class PoolController(LeaderTerm term, PoolWatch poolWatch, IKube
         foreach (var observed in objects)
         {
             var refusal = Validate(observed);
-            var canApply = observed.IsDeleting ? State.Pools.ContainsKey(observed.Name) : ObjectWriter.HasFinalizer(observed.Object);
+            var canApply = observed.IsDeleting ? State.Pools.ContainsKey(observed.Name) : ProtectionFinalizer.IsSetOn(observed.Object);
             if (refusal is null && canApply && observed.Pool != State.Pools.GetValueOrDefault(observed.Name))
             {
                 if (waitingFor(observed.Pool!) is not { } claims)
@@ -113,9 +113,9 @@ internal sealed class PoolController(LeaderTerm term, PoolWatch poolWatch, IKube
             }
             refusals.Add((observed, refusal));
         }
-        var publisher = new PoolPublisher(_writer, State, PoolRules.FindConflicts(State, used), term.Counters);
+        var publisher = new PoolPublisher(_writer, State, PoolRules.FindConflicts(State, used), term.Counters, term.Time);
         refusals.ForEach(entry => publisher.Publish(entry.Object, entry.Refusal));
-        _writer.Commit();
+        _writer.Prune();
         // A connection that made a subnet overlap ends without any notification.
         if (!refusals.Exists(entry => entry is { Refusal.Reason: ReadyCondition.UpgradePending, Object.IsDeleting: false }))
             return refusals.Exists(entry => entry.Refusal?.Reason == ReadyCondition.Overlaps) ? LeaderTerm.SlowRetryAfter : null;

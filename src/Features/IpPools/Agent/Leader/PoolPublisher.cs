@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using Fabric.Cluster;
+using Fabric.Kubernetes;
 using Fabric.Messages;
 
 namespace Fabric.IpPools.Agent;
@@ -9,7 +10,7 @@ namespace Fabric.IpPools.Agent;
 /// <param name="conflicts">As <see cref="PoolRules.FindConflicts"/>.</param>
 /// <param name="counters">As <see cref="LeaderTerm.Counters"/>.</param>
 internal sealed class PoolPublisher(
-    ObjectWriter writer, Allocations state, Dictionary<string, string> conflicts, ILookup<string, (NodeName Node, int Value)> counters)
+    ObjectWriter writer, Allocations state, Dictionary<string, string> conflicts, ILookup<string, (NodeName Node, int Value)> counters, TimeProvider time)
 {
     private readonly Func<IpPool, ImmutableArray<PoolUsage>> _usageOf = PoolUsage.CreateLookup(state);
 
@@ -17,9 +18,9 @@ internal sealed class PoolPublisher(
     public void Publish(ObservedPool observed, ReadyCondition? refusal)
     {
         var (o, pool) = (observed.Object, state.Pools.GetValueOrDefault(observed.Name));
-        if (observed.IsDeleting ? pool is null : !ObjectWriter.HasFinalizer(o))
+        if (observed.IsDeleting ? pool is null : !ProtectionFinalizer.IsSetOn(o))
         {
-            writer.SetFinalizer(PodIPPoolObject.Resource, o, isSet: !observed.IsDeleting);
+            ProtectionFinalizer.Update(writer, PodIPPoolObject.Resource, o, isSet: !observed.IsDeleting);
             return;
         }
         // A pod needs an address of each family, so the scarcer one counts.
@@ -40,11 +41,13 @@ internal sealed class PoolPublisher(
         if (observed.Ready == ready && (o.Status!.Used, o.Status.Free, o.Status.PodsOutside ?? outside) == (usage.Used, usage.Free, outside)
             && subnets.SequenceEqual(o.Status.Subnets ?? []))
             return;
-        writer.SetStatus(PodIPPoolObject.Resource, o, o.Status?.Conditions, ready, new JsonObject
+        writer.Set(ObjectWrite.Status(PodIPPoolObject.Resource, o, (ready, string.Join(',', subnets), usage.Used, usage.Free, outside), () =>
         {
-            ["subnets"] = new JsonArray([.. subnets.Select(text => JsonValue.Create(text))]),
-            ["used"] = usage.Used, ["free"] = usage.Free, ["podsOutside"] = outside,
-        });
+            var status = ready.ToStatus(o, o.Status?.Conditions, time.GetUtcNow());
+            status["subnets"] = new JsonArray([.. subnets.Select(text => JsonValue.Create(text))]);
+            (status["used"], status["free"], status["podsOutside"]) = (usage.Used, usage.Free, outside);
+            return status;
+        }));
     }
 
     private ReadyCondition ConditionOf(ObservedPool observed, IpPool pool, ReadyCondition? refusal, PoolUsage usage)

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json.Nodes;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 
@@ -28,4 +29,10 @@ internal sealed record ReadyCondition(bool IsTrue, string Reason, string Message
     public static ReadyCondition? Find(ImmutableArray<ObjectCondition>? conditions) => conditions?.FirstOrDefault(c => c.Type == StatusPatch.Ready) is { } ready
         ? new ReadyCondition(ready.Status == "True", ready.Reason ?? "", ready.Message ?? "")
         : null;
+
+    /// <summary>The fields that the statuses of both kinds have.</summary>
+    public JsonObject ToStatus(IApiObject o, ImmutableArray<ObjectCondition>? conditions, DateTimeOffset now) => new()
+    {
+        ["observedGeneration"] = o.Metadata.Generation, ["conditions"] = StatusPatch.WithReadyCondition(conditions ?? [], IsTrue, Reason, Message, now).All,
+    };
 }

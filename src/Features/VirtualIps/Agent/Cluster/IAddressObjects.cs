@@ -96,10 +96,6 @@ public sealed record EndpointLocations(ImmutableArray<NodeName> V4, ImmutableArr
 public sealed record AddressStatuses(
     ImmutableSortedDictionary<string, PoolReport> Pools, ImmutableSortedDictionary<string, AddressClaimStatus> Claims)
 {
-    public static AddressStatuses None { get; } = new(
-        ImmutableSortedDictionary.Create<string, PoolReport>(StringComparer.Ordinal),
-        ImmutableSortedDictionary.Create<string, AddressClaimStatus>(StringComparer.Ordinal));
-
     /// <summary>The node of each address.</summary>
     public ImmutableSortedDictionary<IpAddress, AddressAssignments.Assignment> Assignments { get; init; } =
         ImmutableSortedDictionary<IpAddress, AddressAssignments.Assignment>.Empty;

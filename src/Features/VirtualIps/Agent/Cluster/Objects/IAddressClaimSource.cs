@@ -25,5 +25,5 @@ public interface IAddressClaimSource
 }
 
 /// <param name="StatusFor">Returns the merge patch that gives the object its desired status; null if none is needed.</param>
-public sealed record ClaimObject(
-    AddressClaim Claim, string ApiVersion, Func<AddressClaimStatus, AddressStatuses, string?> StatusFor, Func<ApiPatch, CancellationToken, Task> PatchAsync);
+public sealed record ClaimObject(AddressClaim Claim, string ApiVersion, Func<AddressClaimStatus, AddressStatuses, string?> StatusFor,
+    Func<IKubernetesApi, ApiPatch, CancellationToken, Task> PatchAsync);

@@ -12,17 +12,15 @@ namespace Fabric.VirtualIps.Agent;
 /// <param name="otherSources">The kinds of claims other than Services.</param>
 /// <param name="node">The source of the Events on the objects.</param>
 /// <param name="log">Receives a failure message, only once while the failure lasts.</param>
-public sealed class KubernetesAddressObjects(IKubernetesApi api, IEnumerable<IAddressClaimSource> otherSources, NodeName node, TimeProvider time,
+public sealed class KubernetesAddressObjects(IKubernetesApi api, IEnumerable<IAddressClaimSource> otherSources, NodeName node, WorkQueues queues,
     ILogger log) : IAddressObjects
 {
     // A cluster with the manifests of an earlier release lacks this CRD.
     private readonly Informer<AddressPoolObject, AddressPoolObject> _pools =
-        new(api, AddressPoolObject.Resource, ObjectQuery.All, p => p, time, log) { IsOptional = true };
+        new(api, AddressPoolObject.Resource, ObjectQuery.All, p => p, queues.Time, log) { IsOptional = true };
 
-    private readonly ImmutableArray<IAddressClaimSource> _sources = [new ServiceClaimSource(api, time, log), .. otherSources];
-    private readonly AddressObjectWriter _writer = new(api, node, time, log);
-    private readonly ChangeSignal _statusesChanged = new();
-    private AddressStatuses _statuses = AddressStatuses.None;
+    private readonly ImmutableArray<IAddressClaimSource> _sources = [new ServiceClaimSource(api, queues.Time, log), .. otherSources];
+    private readonly ObjectWriter _writer = new(api, queues, "address-objects", "the status of address pools and Services can't be written", log);
     private (long Changes, AddressObservation? Objects)? _cache;
 
     public ChangeSignal Changed { get; } = new();
@@ -42,18 +40,16 @@ public sealed class KubernetesAddressObjects(IKubernetesApi api, IEnumerable<IAd
         return next;
     }
 
-    public void SetDesiredStatus(AddressStatuses statuses)
-    {
-        _statuses = statuses;
-        _statusesChanged.Raise();
-    }
+    // Every change of the objects makes the controller set the desired statuses again.
+    public void SetDesiredStatus(AddressStatuses statuses) =>
+        new AddressStatusPublisher(_writer, node, queues.Time).Publish(_pools.Objects.Values, _sources.SelectMany(s => s.Objects), statuses);
 
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         try
         {
             await TaskGroup.RunAsync(token => [_pools.RunAsync(token), _pools.Changed.ForwardAsync(Changed, token),
-                .. _sources.Select(s => s.RunAsync(Changed, token)), WriteAsync(token)], cancellationToken);
+                .. _sources.Select(s => s.RunAsync(Changed, token)), _writer.RunAsync(token)], cancellationToken);
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
@@ -78,15 +74,4 @@ public sealed class KubernetesAddressObjects(IKubernetesApi api, IEnumerable<IAd
         || claim.RequestedAddresses.Concat(claim.StatusAddresses).Any(address => pool.Ranges.Any(range => range.Contains(address)))
             ? claim
             : claim with { Pools = claim.Pools.Remove(pool.Ref.Name) };
-
-    // Every change of the objects makes the controller set the desired statuses again, so it is enough to wait for that.
-    private async Task WriteAsync(CancellationToken cancellationToken)
-    {
-        while (true)
-        {
-            var seen = _statusesChanged.Count;
-            var next = await _writer.WriteAsync(_pools.Objects.Values, [.. _sources.SelectMany(s => s.Objects)], _statuses, cancellationToken);
-            await _statusesChanged.WaitAsync(seen, next, time, cancellationToken);
-        }
-    }
 }

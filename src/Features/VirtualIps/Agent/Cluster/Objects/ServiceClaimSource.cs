@@ -16,7 +16,7 @@ internal sealed class ServiceClaimSource(IKubernetesApi api, TimeProvider time, 
         (status, _) => status.Addresses is { } desired && !desired.SequenceEqual(claim.StatusAddresses)
             ? AddressStatusPatch.Of(claim.Ref.ResourceVersion, desired)
             : null,
-        (patch, token) => api.PatchAsync(ServiceObject.Resource, claim.Ref.Namespace, claim.Ref.Name, patch, "status", token)));
+        (client, patch, token) => client.PatchAsync(ServiceObject.Resource, claim.Ref.Namespace, claim.Ref.Name, patch, "status", token)));
 
     private IEnumerable<Request> Requests => _services.Objects.Values.OfType<Request>();
 

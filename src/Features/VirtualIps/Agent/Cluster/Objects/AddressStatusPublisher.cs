@@ -1,0 +1,38 @@
+using Fabric.Kubernetes;
+using Fabric.Messages;
+
+namespace Fabric.VirtualIps.Agent;
+
+/// <summary>Plans the writes that give AddressPools, and the objects that claim addresses, their desired status.</summary>
+internal sealed class AddressStatusPublisher(ObjectWriter writer, NodeName node, TimeProvider time)
+{
+    public const string PendingEventReason = "FabricAddressPending";
+
+    /// <summary>The delay before a pending address is reported. Another load balancer may still serve a Service without a load balancer class.</summary>
+    private static readonly TimeSpan s_pendingGrace = TimeSpan.FromSeconds(5);
+
+    public void Publish(IEnumerable<AddressPoolObject> pools, IEnumerable<ClaimObject> claims, AddressStatuses statuses)
+    {
+        foreach (var pool in pools)
+        {
+            if (statuses.Pools.GetValueOrDefault(pool.Metadata.Uid!) is not { } desired || AddressStatusPatch.Of(pool, desired, time.GetUtcNow()) is not { } status)
+                continue;
+            writer.Set(new ObjectWrite(AddressPoolObject.Resource.Kind, ObjectKey.Of(pool), pool.Metadata.ResourceVersion, desired,
+                (api, token) => api.PatchAsync(AddressPoolObject.Resource, null, pool.Metadata.Name!, StatusPatch.Patch(status), "status", token)));
+        }
+        foreach (var (claim, apiVersion, statusFor, patchAsync) in claims)
+        {
+            if (statuses.Claims.GetValueOrDefault(claim.Ref.Uid) is not { } desired)
+                continue;
+            var (kind, key) = (claim.Ref.Kind, new ObjectKey(claim.Ref.Namespace is "" ? null : claim.Ref.Namespace, claim.Ref.Name));
+            if (statusFor(desired, statuses) is { } status)
+                writer.Set(new ObjectWrite(kind, key, claim.Ref.ResourceVersion, status, (api, token) => patchAsync(api, StatusPatch.Patch(status), token)));
+            if (desired.PendingReason is { } text)
+            {
+                var involved = new InvolvedObject(apiVersion, kind, key.Name, key.Namespace, claim.Ref.Uid);
+                writer.Set(ObjectWrite.Warning(node, involved, PendingEventReason, text, time) with { Delay = s_pendingGrace });
+            }
+        }
+        writer.Prune();
+    }
+}
