@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
+using Fabric.Actors;
 using Fabric.Cluster.Kubernetes;
 using Fabric.Kubernetes;
 using Fabric.KubernetesApi;
@@ -44,7 +45,7 @@ internal static class NodeObjectsBenchmark
     {
         var before = Live();
         using var end = new CancellationTokenSource();
-        var nodes = new KubernetesNodeObjects(api, TimeProvider.System, new CallbackLogger(Results.Progress));
+        var nodes = new KubernetesNodeObjects(api, new WorkQueues(TimeProvider.System), new CallbackLogger(Results.Progress));
         var began = TimeProvider.System.GetTimestamp();
         var running = nodes.RunAsync(end.Token);
         while (true)

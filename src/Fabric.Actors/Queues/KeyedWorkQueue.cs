@@ -112,6 +112,15 @@ public sealed class WorkQueue<TKey> : WorkQueues.IRunningQueue
         }
     }
 
+    /// <summary>Ends a <see cref="WorkResult.Pause"/>, but no backoff.</summary>
+    internal void EndPause()
+    {
+        if (_sharedFailures > 0)
+            return;
+        _pausedUntil = TimeSpan.Zero;
+        _changed.Raise();
+    }
+
     private static TimeSpan? Earlier(TimeSpan? a, TimeSpan? b) => a is null || b < a ? b : a;
 
     private async Task WorkAsync(Func<TKey, CancellationToken, ValueTask<WorkResult>> process, CancellationToken cancellationToken)
@@ -163,10 +172,15 @@ public sealed class WorkQueue<TKey> : WorkQueues.IRunningQueue
         _activeItems--;
         SetFailure(item, result.Failure);
         if (result.Failure is { } failure)
-        {
             BackOff(item, failure);
-            return;
-        }
+        else
+            Complete(item, result);
+        if (result.Pause > TimeSpan.Zero && Now + result.Pause > _pausedUntil)
+            _pausedUntil = Now + result.Pause;
+    }
+
+    private void Complete(Item item, WorkResult result)
+    {
         item.Failures = 0;
         if (_sharedFailures > 0 && _pausedUntil <= Now)
         {

@@ -6,6 +6,9 @@ public sealed class WorkQueue
     private const bool Pass = true;
 
     private readonly WorkQueue<bool> _queue;
+    private readonly ChangeSignal _passEnded = new();
+    private long _passesStarted, _passesEnded, _awaitedPass;
+    private bool _isRunning;
 
     internal WorkQueue(WorkQueue<bool> queue) => _queue = queue;
 
@@ -21,10 +24,37 @@ public sealed class WorkQueue
     /// <inheritdoc cref="WorkQueue{TKey}.Retry"/>
     public void Retry() => _queue.Retry(Pass);
 
+    /// <summary>Requests a pass without delay, and completes when it has ended. It completes at once if the queue does not run.</summary>
+    public Task FlushAsync()
+    {
+        var pass = _awaitedPass = _passesStarted + 1;
+        _queue.EndPause();
+        _queue.Retry(Pass);
+        return _passEnded.UntilAsync(() => _passesEnded >= pass || !_isRunning, CancellationToken.None);
+    }
+
     /// <summary>Runs a first pass at once, and further ones on request, until cancelled.</summary>
-    public Task RunAsync(Func<CancellationToken, ValueTask<WorkResult>> reconcile, CancellationToken cancellationToken)
+    public async Task RunAsync(Func<CancellationToken, ValueTask<WorkResult>> reconcile, CancellationToken cancellationToken)
     {
         _queue.Add(Pass);
-        return _queue.RunAsync((_, token) => reconcile(token), cancellationToken);
+        _isRunning = true;
+        try
+        {
+            await _queue.RunAsync((_, token) => RunPassAsync(reconcile, token), cancellationToken);
+        }
+        finally
+        {
+            _isRunning = false;
+            _passEnded.Raise();
+        }
+    }
+
+    private async ValueTask<WorkResult> RunPassAsync(Func<CancellationToken, ValueTask<WorkResult>> reconcile, CancellationToken cancellationToken)
+    {
+        var pass = ++_passesStarted;
+        var result = await reconcile(cancellationToken);
+        _passesEnded = pass;
+        _passEnded.Raise();
+        return _awaitedPass > pass ? result with { Pause = TimeSpan.Zero } : result;
     }
 }

@@ -11,6 +11,9 @@ public readonly record struct WorkResult
     /// <summary>Whether the item still counts as waiting, although nothing has failed.</summary>
     public bool IsUnfinished { get; private init; }
 
+    /// <summary>How long the queue starts nothing afterwards, so that further changes share a pass.</summary>
+    public TimeSpan Pause { get; init; }
+
     public WorkFailure? Failure { get; private init; }
 
     /// <summary>The work is done, and is due again after <paramref name="delay"/>; null: never.</summary>

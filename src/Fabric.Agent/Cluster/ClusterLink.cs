@@ -132,11 +132,11 @@ public sealed class ClusterLink(
     {
         await using var store = await OpenAsync(cancellationToken);
         _store = store;
-        var replicas = Replicas = new ClusterReplicas(store, access.Checkpoints, ReplicaSettings(), time, cancellationToken);
+        var replicas = Replicas = new ClusterReplicas(store, access.Checkpoints, ReplicaSettings(), local.Queues, cancellationToken);
         var context = new FollowContext(
             store, replicas, node.Streams.Catalog, local.Projection,
             new ClusterEventCopies(local.Host, local.Projection, loggers.CreateLogger<ClusterEventCopies>()),
-            _connectivity, time, loggers.CreateLogger<StreamFollower>());
+            _connectivity, local.Queues, loggers.CreateLogger<StreamFollower>());
         _participant = new ClusterParticipant(
             new GuardedClusterStore(replicas), node, local.Host, incarnation, access.RaiseIncarnation, local.PodCidrs.TryLeaveAsync,
             kubernetes, Placement, _connectivity, time, loggers)
@@ -150,7 +150,7 @@ public sealed class ClusterLink(
         };
         if (_interfaces is { } interfaces)
             _participant.PublishInterfaces(interfaces);
-        var upgrader = new JournalFormatUpgrader(local.Projection.Journal, time, loggers.CreateLogger<JournalFormatUpgrader>());
+        var upgrader = new JournalFormatUpgrader(local.Projection.Journal, local.Queues, loggers.CreateLogger<JournalFormatUpgrader>());
         _mesh = new MeshFollower(node, local.Host, local.Projection);
         _podCidrs = new PodCidrFollower(node, local.PodCidrs, local.MembershipStatus, onPodCidrsConfirmed, loggers.CreateLogger<PodCidrFollower>());
         _members = new MembershipFollower(node, local.MembershipStatus, _participant, upgrader, loggers.CreateLogger<MembershipFollower>());
@@ -243,7 +243,7 @@ public sealed record ClusterAccess(Func<IClusterStore> OpenStore, Action<long> R
 /// <summary>The agent's components that apply cluster events to this node.</summary>
 public sealed record LocalNodeServices(
     EntityHost Host, NodeProjection Projection, StoreConnectivity Connectivity, MembershipStatus MembershipStatus, PodCidrReconciler PodCidrs,
-    NetworkReconciler Networks);
+    NetworkReconciler Networks, WorkQueues Queues);
 
 /// <summary>The cluster as a node knows it at one moment.</summary>
 /// <param name="Store">The cluster store's address, without credentials.</param>

@@ -6,11 +6,13 @@ namespace Fabric.Agent.Cluster;
 
 /// <summary>Raises this node's journal to the format level that the cluster has finalized. Agents of earlier releases then refuse the journal.</summary>
 /// <remarks>Lives on the event loop.</remarks>
-public sealed class JournalFormatUpgrader(INodeJournal journal, TimeProvider time, ILogger<JournalFormatUpgrader> log)
+public sealed class JournalFormatUpgrader(INodeJournal journal, WorkQueues queues, ILogger<JournalFormatUpgrader> log)
 {
-    private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(10);
+    private readonly WorkQueue _queue = queues.Create(new WorkQueueOptions("journal-format")
+    {
+        Problem = "the cluster's upgrade is finalized, but this node's journal can't switch to the new format yet", MaxBackoff = TimeSpan.FromSeconds(8),
+    }, log);
 
-    private readonly ChangeSignal _changed = new();
     private int _finalizedLevel;
 
     public void OnMembershipChanged(Membership.State members)
@@ -18,34 +20,26 @@ public sealed class JournalFormatUpgrader(INodeJournal journal, TimeProvider tim
         if (members.EventLevel <= _finalizedLevel)
             return;
         _finalizedLevel = members.EventLevel;
-        _changed.Raise();
+        _queue.Add();
     }
 
     /// <summary>Writes each new level to the journal until cancelled, and retries failed writes.</summary>
-    public async Task RunAsync(CancellationToken cancellationToken)
-    {
-        while (true)
-        {
-            var seen = _changed.Count;
-            if (journal.Level >= _finalizedLevel)
-                await _changed.WaitAsync(seen, cancellationToken);
-            else if (!await TryRaiseAsync(_finalizedLevel, cancellationToken))
-                await Task.Delay(RetryAfter, time, cancellationToken);
-        }
-    }
+    public Task RunAsync(CancellationToken cancellationToken) => _queue.RunAsync(RaiseAsync, cancellationToken);
 
-    private async Task<bool> TryRaiseAsync(int level, CancellationToken cancellationToken)
+    private async ValueTask<WorkResult> RaiseAsync(CancellationToken cancellationToken)
     {
+        var level = _finalizedLevel;
+        if (journal.Level >= level)
+            return WorkResult.Done;
         try
         {
             await journal.RaiseLevelAsync(level, cancellationToken);
             log.LogInformation("the cluster's upgrade is finalized: this node's journal now has format {Format}, which earlier releases can't read", level);
-            return true;
+            return WorkResult.Done;
         }
         catch (JournalException e)
         {
-            log.LogWarning("the cluster's upgrade is finalized, but this node's journal can't switch to the new format yet: {Reason}", e.Message);
-            return false;
+            return WorkResult.FailedIf(e.Message);
         }
     }
 }

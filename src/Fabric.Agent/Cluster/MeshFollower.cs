@@ -17,20 +17,28 @@ public sealed class MeshFollower(NodeParameters node, IEntityHost host, NodeProj
     /// <summary>How many tunnels change at a time. Their actors are passivated before the next ones start.</summary>
     private const int BatchSize = 256;
 
-    private static readonly TimeSpan ResyncInterval = TimeSpan.FromSeconds(2);
+    /// <summary>How long the journal may take to have a change, before the change is sent again.</summary>
+    private static readonly TimeSpan VerifyDelay = TimeSpan.FromSeconds(2);
+
+    private static readonly WorkQueueOptions s_queueOptions = new("tunnels") { Applies = "tunnels to other nodes", MaxBackoff = VerifyDelay };
 
     /// <summary>The pause after a change, per peer. Each change makes several reconcilers visit all peers, so a larger mesh batches for longer.</summary>
     private static readonly TimeSpan PausePerPeer = TimeSpan.FromMilliseconds(0.1);
 
     private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(30);
 
-    private readonly AsyncSignal _wake = new();
+    private WorkQueue? _queue;
     private (object? Mesh, object? Tunnels) _synced;
+
+    /// <summary>The peers whose tunnels the last pass has changed.</summary>
+    private HashSet<NodeName> _sent = [];
 
     /// <summary>The virtual network; null for the default one.</summary>
     public FollowedNetwork? VirtualNetwork => joined;
 
     private Vni? RoutedVni => joined is { IsRouted: true } ? joined.Vni : null;
+
+    private object Tunnels => joined is null ? projection.State.Tunnels : projection.State.NetworkTunnels;
 
     /// <summary>
     /// Whether the mesh has been read and this node's journal has all its tunnels. Only then do their flows survive a reconcile pass. The journal gets the
@@ -38,40 +46,58 @@ public sealed class MeshFollower(NodeParameters node, IEntityHost host, NodeProj
     /// </summary>
     public bool IsApplied => State is { } state && !PendingChanges(state).Any();
 
-    public override Task RunAsync(FollowContext context, CancellationToken cancellationToken) =>
-        TaskGroup.RunAsync(groupToken => [base.RunAsync(context, groupToken), ReconcileTunnelsAsync(context.Time, groupToken)], cancellationToken);
-
-    /// <summary>Reconciles on each mesh change, and periodically: a journal write may have failed, and the next change may be far off.</summary>
-    private async Task ReconcileTunnelsAsync(TimeProvider time, CancellationToken cancellationToken)
+    public override async Task RunAsync(FollowContext context, CancellationToken cancellationToken)
     {
-        while (true)
+        var queue = _queue = context.Queues.Create(s_queueOptions);
+        projection.Changed += VerifyLater;
+        try
         {
-            await _wake.WaitAsync(ResyncInterval, time, cancellationToken);
-            object tunnels = joined is null ? projection.State.Tunnels : projection.State.NetworkTunnels;
-            if (State is not { } state || ReferenceEquals(_synced.Mesh, state) && ReferenceEquals(_synced.Tunnels, tunnels))
-                continue;
-            var changes = PendingChanges(state).ToList();
-            _synced = changes.Count == 0 ? (state, tunnels) : default;
-            if (changes.Count == 0)
-                continue;
-            await ApplyChangesAsync(changes, cancellationToken);
-            await Task.Delay(PausePerPeer * state.Joined.Count, time, cancellationToken);
+            await TaskGroup.RunAsync(token => [base.RunAsync(context, token), queue.RunAsync(ReconcileTunnelsAsync, token)], cancellationToken);
+        }
+        finally
+        {
+            projection.Changed -= VerifyLater;
+        }
+
+        void VerifyLater()
+        {
+            if (!ReferenceEquals(_synced.Tunnels, Tunnels))
+                queue.AddAfter(VerifyDelay);
         }
     }
 
-    private async Task ApplyChangesAsync(List<TunnelChange> changes, CancellationToken cancellationToken)
+    private async ValueTask<WorkResult> ReconcileTunnelsAsync(CancellationToken cancellationToken)
+    {
+        if (State is not { } state || ReferenceEquals(_synced.Mesh, state) && ReferenceEquals(_synced.Tunnels, Tunnels))
+            return WorkResult.Done;
+        var changes = PendingChanges(state).ToList();
+        var isRepeated = changes.Exists(change => _sent.Contains(change.Peer));
+        (_synced, _sent) = (changes.Count == 0 ? (state, Tunnels) : default, [.. changes.Select(change => change.Peer)]);
+        if (changes.Count == 0)
+            return WorkResult.Done;
+        // A tunnel's event reaches the journal after the reply. So only a change that had to be sent again counts as still waiting.
+        var result = await ApplyChangesAsync(changes, cancellationToken) is { } failure ? WorkResult.FailedIf(failure)
+            : isRepeated ? WorkResult.ContinueAfter(VerifyDelay)
+            : WorkResult.RequeueAfter(VerifyDelay);
+        return result with { Pause = PausePerPeer * state.Joined.Count };
+    }
+
+    /// <returns>Why a change failed, or null.</returns>
+    private async Task<string?> ApplyChangesAsync(List<TunnelChange> changes, CancellationToken cancellationToken)
     {
         // Thousands of tunnels then cost one OpenFlow bundle and one nft transaction.
         using var deferral = changes.Count > BatchSize ? projection.DeferChanged() : null;
+        string? failure = null;
         foreach (var batch in changes.Chunk(BatchSize))
         {
             cancellationToken.ThrowIfCancellationRequested();
             var replies = batch.Select(change =>
                 host.AskAsync(Tunnel.Id(change.Peer, joined?.Network), change.Command, new AskContext(CorrelationId.None, AskTimeout, change.Cause))).ToList();
             foreach (var reply in replies)
-                await reply;
+                failure = StoreRequest.FailureOf(await reply) ?? failure;
         }
         await projection.WhenAppliedAsync(projection.Journal.LastOrdering, cancellationToken);
+        return failure;
     }
 
     /// <summary>The commands that bring the tunnels in line with the mesh.</summary>
@@ -106,7 +132,7 @@ public sealed class MeshFollower(NodeParameters node, IEntityHost host, NodeProj
 
     protected override Task OnStateAsync(VtepMesh.State state)
     {
-        _wake.Set();
+        _queue!.Retry();
         return Task.CompletedTask;
     }
 

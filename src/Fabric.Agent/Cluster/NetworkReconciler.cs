@@ -19,7 +19,7 @@ namespace Fabric.Agent.Cluster;
 /// releases any blocks that the cluster still assigns to this node.
 /// </remarks>
 public sealed class NetworkReconciler(
-    NodeParameters node, NodeProjection projection, IEntityHost host, LocalBlocks blocks, TimeProvider time, ILogger<NetworkReconciler> log)
+    NodeParameters node, NodeProjection projection, IEntityHost host, LocalBlocks blocks, WorkQueues queues, ILogger<NetworkReconciler> log)
 {
     /// <summary>How long the node stays in a network after its last pod is gone, so that a replacement pod needs no new join.</summary>
     public static TimeSpan LeaveAfter => LocalBlocks.IdleTime;
@@ -34,15 +34,27 @@ public sealed class NetworkReconciler(
 
     /// <summary>Serializes the work on each network. Otherwise a claim could be released just after an ADD has acquired it again.</summary>
     private readonly KeyedLock<NetworkName> _locks = new();
+
+    private readonly WorkQueue _queue = queues.Create(new WorkQueueOptions("virtual-networks")
+    {
+        Problem = "this node's addresses in a virtual network can't be updated, which is retried", MinBackoff = PollInterval, MaxBackoff = 2 * PollInterval,
+    }, log);
+
     private ClusterOperations? _cluster;
     private NetworksFollower? _follower;
     private string? _failure;
 
     public INetworkUplinks? Uplinks { get; set; }
 
+    private bool HasNetworks => !projection.State.Networks.IsEmpty || !projection.State.NetworkTunnels.IsEmpty;
+
     /// <summary>Called when the cluster store is reached for the first time. From then on networks can be joined and left.</summary>
     /// <param name="networks">Follows the cluster's networks.</param>
-    public void Connect(ClusterOperations cluster, NetworksFollower networks) => (_cluster, _follower) = (cluster, networks);
+    public void Connect(ClusterOperations cluster, NetworksFollower networks)
+    {
+        (_cluster, _follower) = (cluster, networks);
+        networks.Changed += () => _queue.AddAfter(PollInterval);
+    }
 
     /// <summary>The pools that a pod on the network gets its addresses from.</summary>
     public static ImmutableArray<PersistenceId> PoolsOf(NetworkEvent.NetworkJoined network) =>
@@ -102,13 +114,14 @@ public sealed class NetworkReconciler(
         }
     }
 
-    public async Task RunAsync(CancellationToken cancellationToken)
+    public Task RunAsync(CancellationToken cancellationToken)
     {
-        while (true)
+        projection.Changed += () =>
         {
-            await Task.Delay(PollInterval, time, cancellationToken);
-            await ReconcileAsync(cancellationToken);
-        }
+            if (HasNetworks)
+                _queue.AddAfter(PollInterval);
+        };
+        return _queue.RunAsync(RunPassAsync, cancellationToken);
     }
 
     /// <summary>Releases everything that this node holds in a network. The change is on disk when the call returns.</summary>
@@ -144,6 +157,17 @@ public sealed class NetworkReconciler(
         return null;
     }
 
+    /// <summary>Polls while the node is in a network, because most of the work depends on its pods and on timeouts.</summary>
+    private async ValueTask<WorkResult> RunPassAsync(CancellationToken cancellationToken)
+    {
+        await ReconcileAsync(cancellationToken);
+        var isRecorded = (_follower?.State?.Networks.Values ?? [])
+            .Any(n => n.Allocations.ContainsKey(node.NodeUid) || n.Claims.Values.Any(claim => claim.Uid == node.NodeUid));
+        var result = _failure is null ? WorkResult.RequeueAfter(HasNetworks || isRecorded ? PollInterval : null) : WorkResult.FailedIf(_failure);
+        _failure = null;
+        return result;
+    }
+
     private async Task ReconcileAsync(CancellationToken cancellationToken)
     {
         CloseTunnels();
@@ -152,8 +176,8 @@ public sealed class NetworkReconciler(
             if (IsUsed(network))
                 _idleSince.Remove(network);
             else if (!_idleSince.TryGetValue(network, out var since))
-                _idleSince[network] = time.GetTimestamp();
-            else if (time.GetElapsedTime(since) >= LeaveAfter)
+                _idleSince[network] = queues.Time.GetTimestamp();
+            else if (queues.Time.GetElapsedTime(since) >= LeaveAfter)
                 await _locks.RunAsync(network, () => LeaveAsync(network, "its last pod is gone"));
         }
         foreach (var gone in _idleSince.Keys.Where(n => !projection.State.Networks.ContainsKey(n)).ToList())
@@ -176,7 +200,7 @@ public sealed class NetworkReconciler(
         {
             if (_handleCounts.GetValueOrDefault(network.Name) == 0 && !projection.State.Ports.ContainsKey(claim.Attachment))
             {
-                LogFailure(await CallStoreAsync(
+                RecordFailure(await CallStoreAsync(
                     (c, t) => c.ReleaseClaimAsync(network.Name, claim.Attachment, address, "its pod is gone", t), cancellationToken));
             }
         }
@@ -188,7 +212,7 @@ public sealed class NetworkReconciler(
         else if (IsUsed(network.Name) && joined.Vni == network.Vni
             && (allocation is null || !allocation.Blocks.SequenceEqual(joined.Blocks) || joined.IsRouted != network.IsRouted || !IsUsable(network.Name)))
         {
-            LogFailure(await AllocateAsync(network.Name, extraIsV6: null, CorrelationId.None, null, cancellationToken));
+            RecordFailure(await AllocateAsync(network.Name, extraIsV6: null, CorrelationId.None, null, cancellationToken));
         }
         else if (_handleCounts.GetValueOrDefault(network.Name) == 0 && IsUsable(network.Name))
         {
@@ -270,11 +294,13 @@ public sealed class NetworkReconciler(
         var result = await CallStoreAsync((c, t) => c.ReleaseBlocksAsync(network, onlyBlocks, reason, t), cancellationToken);
         if (result is AskResult.Replied)
             _noReleaseInFlight.Add(network);
-        LogFailure(result);
+        RecordFailure(result);
     }
 
     private Task<AskResult> CallStoreAsync(Func<ClusterOperations, CancellationToken, Task<AskResult>> ask, CancellationToken cancellationToken) =>
-        _cluster is { } cluster ? StoreRequest.RunAsync(token => ask(cluster, token), time, cancellationToken) : Task.FromResult(StoreRequest.NotConnected);
+        _cluster is { } cluster
+            ? StoreRequest.RunAsync(token => ask(cluster, token), queues.Time, cancellationToken)
+            : Task.FromResult(StoreRequest.NotConnected);
 
     private void CloseTunnels()
     {
@@ -294,18 +320,11 @@ public sealed class NetworkReconciler(
     private async Task<bool> AskAsync(PersistenceId to, ICommand command)
     {
         var result = await host.AskAsync(to, command, new AskContext(CorrelationId.None, AskTimeout));
-        LogFailure(result);
+        RecordFailure(result);
         return result is AskResult.Replied;
     }
 
-    /// <summary>Logs a failure once. Each pass retries.</summary>
-    private void LogFailure(AskResult? result)
-    {
-        var failure = StoreRequest.FailureOf(result);
-        if (failure is not null && failure != _failure)
-            log.LogWarning("this node's addresses in a virtual network can't be updated, which is retried: {Reason}", failure);
-        _failure = failure;
-    }
+    private void RecordFailure(AskResult? result) => _failure ??= StoreRequest.FailureOf(result);
 
     /// <summary>Keeps this node in a network while a CNI ADD is in progress.</summary>
     public sealed class NetworkHandle(Action release) : IDisposable

@@ -26,7 +26,6 @@ public sealed class NetworksFollower(NodeParameters node)
 
     protected override string? SubjectOf(IEvent e) => e is VirtualNetworkEvent.NetworkCreated created ? created.Network.Value : null;
 
-    // NetworkReconciler does not subscribe to Changed. It polls the state, because most of its work depends on this node's pods.
     protected override Task OnStateAsync(VirtualNetworks.State state)
     {
         Changed?.Invoke();

@@ -162,4 +162,7 @@ public class StreamFollower<TState>(
 
 /// <summary>The services that all followers of cluster streams share.</summary>
 public sealed record FollowContext(IClusterStore Store, ClusterReplicas Replicas, EventCatalog Catalog, NodeProjection Projection, ClusterEventCopies Copies,
-    StoreConnectivity Connectivity, TimeProvider Time, ILogger<StreamFollower> Log);
+    StoreConnectivity Connectivity, WorkQueues Queues, ILogger<StreamFollower> Log)
+{
+    public TimeProvider Time => Queues.Time;
+}

@@ -13,7 +13,7 @@ namespace Fabric.Agent.Cluster;
 /// <summary>Detects that the node's address or path MTU no longer matches the values that the agent runs with.</summary>
 /// <param name="options">The options as given. Explicitly set values are not replaced by detected ones.</param>
 /// <param name="node">The parameters that the agent runs with.</param>
-internal sealed class UnderlayWatch(NodeOptions options, NodeParameters node, TimeProvider time, ILogger<UnderlayWatch> log)
+internal sealed class UnderlayWatch(NodeOptions options, NodeParameters node, WorkQueues queues, ILogger<UnderlayWatch> log)
 {
     /// <summary>Changes come in bursts: a DHCP client removes an address before it adds the next one.</summary>
     private static readonly TimeSpan DebounceDelay = TimeSpan.FromSeconds(1);
@@ -24,7 +24,8 @@ internal sealed class UnderlayWatch(NodeOptions options, NodeParameters node, Ti
     /// <summary>A check looks up the route to each peer, so the interval grows with their number.</summary>
     private const int PeersPerInterval = 500;
 
-    private readonly AsyncSignal _wake = new();
+    private readonly WorkQueue _queue = queues.Create(new WorkQueueOptions("underlay"));
+    private readonly ChangeSignal _checked = new();
 
     /// <summary>Why other nodes can't reach this one, or only with small packets, if a restart would not help; otherwise null.</summary>
     public string? Fault { get; private set; }
@@ -39,30 +40,26 @@ internal sealed class UnderlayWatch(NodeOptions options, NodeParameters node, Ti
     public ImmutableArray<IpAddress> NextAddresses { get; private set; } = [];
 
     /// <summary>Called when links, addresses or routes may have changed.</summary>
-    public void Wake() => _wake.Set();
+    public void Wake() => _queue.AddAfter(DebounceDelay);
 
     /// <summary>Completes once there is a <see cref="RestartReason"/>.</summary>
     /// <param name="peers">Returns the known VTEPs. Called on the caller's loop.</param>
-    public async Task RunAsync(Func<ImmutableArray<IpAddress>> peers, CancellationToken cancellationToken)
+    public Task RunAsync(Func<ImmutableArray<IpAddress>> peers, CancellationToken cancellationToken) => TaskGroup.RunAsync(
+        group => [_queue.RunAsync(token => CheckAsync(peers(), token), group), _checked.UntilAsync(() => RestartReason is not null, group)], cancellationToken);
+
+    private async ValueTask<WorkResult> CheckAsync(ImmutableArray<IpAddress> peers, CancellationToken cancellationToken)
     {
-        while (true)
-        {
-            var (peerVteps, nodeAddresses) = (peers(), GetNodeAddresses());
-            var (change, fault) = await Task.Run(() => Check(peerVteps, nodeAddresses), cancellationToken);
-            if (fault != Fault && fault is not null)
-                log.LogWarning("the underlay: {Reason}", fault);
-            else if (fault != Fault)
-                log.LogInformation("the underlay's addresses and MTU match the agent's configuration again");
-            Fault = fault;
-            if (change is not null)
-            {
-                log.LogWarning("the underlay has changed: {Change}; the agent restarts with the new values", change);
-                RestartReason = change;
-                return;
-            }
-            await _wake.WaitAsync(ResyncInterval * Math.Max(1, peerVteps.Length / PeersPerInterval), time, cancellationToken);
-            await Task.Delay(DebounceDelay, time, cancellationToken);
-        }
+        var nodeAddresses = GetNodeAddresses();
+        var (change, fault) = await Task.Run(() => Check(peers, nodeAddresses), cancellationToken);
+        if (fault != Fault && fault is not null)
+            log.LogWarning("the underlay: {Reason}", fault);
+        else if (fault != Fault)
+            log.LogInformation("the underlay's addresses and MTU match the agent's configuration again");
+        if (change is not null)
+            log.LogWarning("the underlay has changed: {Change}; the agent restarts with the new values", change);
+        (Fault, RestartReason) = (fault, change);
+        _checked.Raise();
+        return WorkResult.RequeueAfter(ResyncInterval * Math.Max(1, peers.Length / PeersPerInterval)) with { Pause = DebounceDelay };
     }
 
     /// <summary>Compares the host's addresses and path MTU with those in use, once.</summary>

@@ -14,13 +14,16 @@ namespace Fabric.Agent.Dependencies;
 
 /// <summary>Adds the ranges of ServiceCIDR objects to those of <c>--service-cidr</c>, and removes them with their objects. Lives on the event loop.</summary>
 public sealed class ServiceCidrWatch(
-    NodeOptions options, IKubernetesApi api, NodeProjection projection, PodCidrReconciler podCidrs, LocalBlocks entities, TimeProvider time,
+    NodeOptions options, IKubernetesApi api, NodeProjection projection, PodCidrReconciler podCidrs, LocalBlocks entities, WorkQueues queues,
     ILogger<ServiceCidrWatch> log, Func<double> jitter) : IAgentPart, IStatusSource
 {
-    private static readonly TimeSpan s_retryDelay = TimeSpan.FromSeconds(1), s_conflictInterval = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan s_conflictInterval = TimeSpan.FromSeconds(10);
 
     private readonly Informer<ServiceCidrObject, ImmutableArray<Cidr>> _objects =
-        new(api, ServiceCidrObject.Resource, ObjectQuery.All, o => o.Ranges(), time, log, jitter) { IsOptional = true };
+        new(api, ServiceCidrObject.Resource, ObjectQuery.All, o => o.Ranges(), queues.Time, log, jitter) { IsOptional = true };
+
+    private readonly WorkQueue _queue = queues.Create(
+        new WorkQueueOptions("service-cidrs") { Applies = "Service CIDRs", MaxBackoff = TimeSpan.FromSeconds(4) });
 
     private ImmutableArray<string> _conflicts = [];
 
@@ -39,32 +42,25 @@ public sealed class ServiceCidrWatch(
         return Task.CompletedTask;
     }
 
-    public Task RunAsync(CancellationToken cancellationToken) =>
-        TaskGroup.RunAsync(token => [_objects.RunAsync(token), ReconcileLoopAsync(token)], cancellationToken);
+    public Task RunAsync(CancellationToken cancellationToken) => TaskGroup.RunAsync(
+        token => [_objects.RunAsync(token), _queue.RunAsync(_ => ReconcileAsync(), token), Changed.SubscribeAsync(_queue.Add, token)], cancellationToken);
 
     public AgentStatus AddTo(AgentStatus status) => status.WithConditions(_conflicts);
 
-    private async Task ReconcileLoopAsync(CancellationToken cancellationToken)
+    private async ValueTask<WorkResult> ReconcileAsync()
     {
-        while (true)
-        {
-            var seen = Changed.Count;
-            var isKnown = _objects.HasSynced || _objects.Fault?.Fault == ApiFault.Forbidden;
-            var isApplied = !isKnown || await TryReconcileAsync();
-            await Changed.WaitAsync(seen, !isApplied ? s_retryDelay : _conflicts.IsEmpty ? null : s_conflictInterval, time, cancellationToken);
-        }
-    }
-
-    private async Task<bool> TryReconcileAsync()
-    {
+        if (!_objects.HasSynced && _objects.Fault?.Fault != ApiFault.Forbidden)
+            return WorkResult.Done;
         var added = Published.Where(range => !options.ServiceCidrs.Any(configured => configured.Contains(range))).ToLookup(FindConflict);
         ImmutableArray<string> conflicts = [.. added.Select(group => group.Key).OfType<string>()];
         foreach (var conflict in conflicts.Except(_conflicts))
             log.LogWarning("a ServiceCIDR is ignored: {Reason}", conflict);
         _conflicts = conflicts;
         var desired = podCidrs.ServiceCidrs = WithOption(added[null]);
-        return projection.State.Bridge.Configured is not { } bridge || (bridge.ServiceCidrs ?? []).SequenceEqual(desired)
-            || await entities.AskAsync(Bridge.Id(bridge.Bridge), new Bridge.Command.SetServiceCidrs(desired)) is null;
+        if (projection.State.Bridge.Configured is { } bridge && !(bridge.ServiceCidrs ?? []).SequenceEqual(desired)
+            && StoreRequest.FailureOf(await entities.AskAsync(Bridge.Id(bridge.Bridge), new Bridge.Command.SetServiceCidrs(desired))) is { } failure)
+            return WorkResult.FailedIf(failure);
+        return WorkResult.RequeueAfter(_conflicts.IsEmpty ? null : s_conflictInterval);
     }
 
     /// <summary>The option's ranges come first. Without the option, no feature treats any range as the Services'.</summary>

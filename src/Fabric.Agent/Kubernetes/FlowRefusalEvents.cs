@@ -1,16 +1,16 @@
-using System.Collections.Immutable;
+using Fabric.Actors;
 using Fabric.Agent.Base;
+using Fabric.Agent.Options;
 using Fabric.Datapath.Reconcile;
 using Fabric.Kubernetes;
-using Fabric.Messages;
 using Microsoft.Extensions.Logging;
 
 namespace Fabric.Agent.Kubernetes;
 
 /// <summary>Writes an Event on each object whose flows this node's Open vSwitch refuses, or on the Node if the API has no such object.</summary>
 /// <remarks>Lives on the event loop.</remarks>
-internal sealed class FlowRefusalEvents(IKubernetesApi api, NodeName node, Func<ImmutableArray<FlowRefusal>> refusals,
-    IEnumerable<FlowOwnerKind> kinds, TimeProvider time, ILogger<FlowRefusalEvents> log) : IAgentPart
+internal sealed class FlowRefusalEvents(IKubernetesApi api, NodeOptions options, Reconciler reconciler,
+    IEnumerable<FlowOwnerKind> kinds, WorkQueues queues, ILogger<FlowRefusalEvents> log) : IAgentPart
 {
     public const string Reason = "FabricFlowsRefused";
 
@@ -20,13 +20,23 @@ internal sealed class FlowRefusalEvents(IKubernetesApi api, NodeName node, Func<
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
 
     private readonly HashSet<FlowRefusal> _written = [];
-    private readonly ApiWriteLoop _writes = new(Interval, time, log);
 
-    public Task RunAsync(CancellationToken cancellationToken) => _writes.RunAsync(() => TryWriteAsync(cancellationToken), cancellationToken);
+    private readonly WorkQueue _queue = queues.Create(
+        new WorkQueueOptions("events") { Problem = "the Event about refused flows could not be written, and is tried again" }, log);
 
-    private async Task<bool> TryWriteAsync(CancellationToken cancellationToken)
+    public Task RunAsync(CancellationToken cancellationToken)
     {
-        var current = refusals();
+        reconciler.Reconciled += () =>
+        {
+            if (!reconciler.Refusals.IsEmpty || _written.Count > 0)
+                _queue.Add();
+        };
+        return _queue.RunAsync(WriteAsync, cancellationToken);
+    }
+
+    private async ValueTask<WorkResult> WriteAsync(CancellationToken cancellationToken)
+    {
+        var (current, node) = (reconciler.Refusals, options.NodeName);
         _written.IntersectWith(current);
         foreach (var refusal in current.Where(r => !_written.Contains(r)).Take(MaxEventsPerRound).ToArray())
         {
@@ -35,17 +45,15 @@ internal sealed class FlowRefusalEvents(IKubernetesApi api, NodeName node, Func<
                 // kubectl describe also finds a Node's Events if the uid is the Node's name.
                 var involved = (kinds.FirstOrDefault(k => k.Kind == refusal.Kind) is { } kind ? await kind.FindAsync(api, refusal, cancellationToken) : null)
                     ?? new InvolvedObject("v1", "Node", node.Value, null, node.Value);
-                await WarningEvents.WriteAsync(api, node, involved, Reason, $"On node {node}, {refusal}", time.GetUtcNow(), cancellationToken);
+                await WarningEvents.WriteAsync(api, node, involved, Reason, $"On node {node}, {refusal}", queues.Time.GetUtcNow(), cancellationToken);
             }
             catch (KubernetesException e)
             {
-                _writes.Failed($"the Event about refused flows of {refusal.Kind} {refusal.Name} could not be written, and is tried again", e);
-                return false;
+                return e.ToWorkResult();
             }
             _written.Add(refusal);
-            _writes.Succeeded();
         }
-        return true;
+        return current.IsEmpty ? WorkResult.Done : WorkResult.RequeueAfter(current.All(_written.Contains) ? null : Interval) with { Pause = Interval };
     }
 }
 

@@ -1,6 +1,7 @@
-using System.Text;
 using System.Text.Json.Nodes;
+using Fabric.Actors;
 using Fabric.Agent.CniSpec;
+using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Kubernetes;
 using Fabric.Messages;
@@ -13,48 +14,48 @@ namespace Fabric.Agent.Kubernetes;
 /// Lives on the event loop. It compares the actual annotations with the desired ones, so the next agent writes any that this one could not. No ADD waits for
 /// it.
 /// </remarks>
-/// <param name="state">The node's state, with each pod's interfaces.</param>
-public sealed class InterfaceStatusWriter(IKubernetesApi api, IKnownPods pods, Func<NodeState> state, TimeProvider time, ILogger<InterfaceStatusWriter> log)
+public sealed class InterfaceStatusWriter(IKubernetesApi api, KnownPods pods, NodeProjection projection, WorkQueues queues, ILogger<InterfaceStatusWriter> log)
 {
-    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
+    /// <summary>A pass reads all ports, so the changes of a burst share one.</summary>
+    private static readonly TimeSpan s_minInterval = TimeSpan.FromMilliseconds(500);
 
-    private readonly ApiWriteLoop _writes = new(PollInterval, time, log);
+    private readonly ObjectWriter _writer = new(api, queues, "pod-annotations", "the annotations about a pod's interfaces could not be written", log);
 
     /// <summary>Keeps the annotations up to date until cancelled.</summary>
-    public Task RunAsync(CancellationToken cancellationToken) => _writes.RunAsync(() => TryWriteAsync(cancellationToken), cancellationToken);
-
-    private async Task<bool> TryWriteAsync(CancellationToken cancellationToken)
+    public Task RunAsync(CancellationToken cancellationToken)
     {
-        foreach (var (pod, annotations) in PendingPatches().ToList())
+        var (changed, ports) = (new ChangeSignal(), projection.State.Ports);
+        projection.Changed += () =>
+        {
+            if (!ReferenceEquals(ports, projection.State.Ports))
+                changed.Raise();
+            ports = projection.State.Ports;
+        };
+        return TaskGroup.RunAsync(token =>
+        [
+            _writer.RunAsync(token), pods.CacheChanged.SubscribeAsync(changed.Raise, token), changed.SubscribeAsync(Plan, s_minInterval, queues.Time, token),
+        ], cancellationToken);
+    }
+
+    private void Plan()
+    {
+        foreach (var (pod, annotations) in PendingPatches())
         {
             // The patch fails for another pod of the same name, which has a different uid, and for a pod that Multus has updated meanwhile.
             var metadata = new JsonObject { ["uid"] = pod.Uid, ["annotations"] = annotations };
             if (annotations.ContainsKey(InterfaceAnnotations.StatusKey) && pod.ResourceVersion.Length > 0)
                 metadata["resourceVersion"] = pod.ResourceVersion;
-            var patch = new JsonObject { ["metadata"] = metadata };
-            try
-            {
-                // The status subresource changes only metadata and status, so no broader permission is needed.
-                await api.PatchAsync(PodObject.Resource, pod.Namespace, pod.Name, new ApiPatch.Merge(Encoding.UTF8.GetBytes(patch.ToJsonString())),
-                    "status", cancellationToken);
-            }
-            catch (KubernetesException e) when (e.Fault is ApiFault.NotFound or ApiFault.Conflict)
-            {
-                // The pod was deleted, replaced or changed. The next pass checks it again.
-            }
-            catch (KubernetesException e)
-            {
-                _writes.Failed($"annotation {string.Join(", ", annotations.Select(n => n.Key))} of pod {pod.Namespace}/{pod.Name} could not be written", e);
-                return false;
-            }
+            var patch = new JsonObject { ["metadata"] = metadata }.ToJsonString();
+            // The status subresource changes only metadata and status, so no broader permission is needed.
+            _writer.Set(new ObjectWrite(PodObject.Resource.Kind, new ObjectKey(pod.Namespace, pod.Name), pod.ResourceVersion, patch,
+                (client, token) => client.PatchAsync(PodObject.Resource, pod.Namespace, pod.Name, StatusPatch.Patch(patch), "status", token)));
         }
-        _writes.Succeeded();
-        return true;
+        _writer.Prune();
     }
 
     private IEnumerable<(PodSummary Pod, JsonObject Annotations)> PendingPatches()
     {
-        var ports = state().Ports;
+        var ports = projection.State.Ports;
         foreach (var secondaries in ports.Values.Where(p => p is { Stage: PortStage.Ready, Request.OwnerInterface: not null })
                      .GroupBy(p => p.Request!.Attachment with { IfName = p.Request.OwnerInterface!.Value }))
         {

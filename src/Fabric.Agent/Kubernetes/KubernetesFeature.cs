@@ -1,13 +1,10 @@
-using System.Collections.Immutable;
 using Fabric.Actors;
 using Fabric.Agent.Base;
 using Fabric.Agent.Cluster;
 using Fabric.Agent.Dependencies;
 using Fabric.Agent.Endpoints;
-using Fabric.Agent.Options;
 using Fabric.Cluster;
 using Fabric.Cluster.Kubernetes;
-using Fabric.Datapath.Reconcile;
 using Fabric.Kubernetes;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -37,9 +34,5 @@ internal static class KubernetesFeature
         }).AddStatus<UnmanagedPods>()
         .AddPart<KubernetesReports>().AddPart<KnownNamespaces>().AddPart<ServiceCidrWatch>().AddStatus<ServiceCidrWatch>()
         .AddSingleton(FlowOwnerKind.Of(PodObject.Resource)).AddSingleton(FlowOwnerKind.Of(NetworkObject.Resource))
-        .AddPart(s =>
-        {
-            var reconciler = s.GetRequiredService<Reconciler>();
-            return s.Create<FlowRefusalEvents>(s.GetRequiredService<NodeOptions>().NodeName, (Func<ImmutableArray<FlowRefusal>>)(() => reconciler.Refusals));
-        });
+        .AddPart<FlowRefusalEvents>();
 }

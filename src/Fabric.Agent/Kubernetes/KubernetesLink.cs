@@ -18,7 +18,7 @@ namespace Fabric.Agent.Kubernetes;
 public sealed class KubernetesLink : IKubernetesLink, IAgentPart
 {
     private readonly IKubernetesApi _api;
-    private readonly TimeProvider _time;
+    private readonly WorkQueues _queues;
     private readonly ILoggerFactory _loggers;
     private readonly OwnNode _ownNode;
     private readonly KnownPods _pods;
@@ -27,13 +27,13 @@ public sealed class KubernetesLink : IKubernetesLink, IAgentPart
 
     /// <param name="jitter">Returns a new number from 0 to 1 on each call.</param>
     public KubernetesLink(
-        IKubernetesApi api, NodeParameters node, TimeProvider time, ILoggerFactory loggers, Func<double> jitter, NodeMetrics? metrics = null)
+        IKubernetesApi api, NodeParameters node, WorkQueues queues, ILoggerFactory loggers, Func<double> jitter, NodeMetrics? metrics = null)
     {
-        (_api, _time, _loggers) = (api, time, loggers);
-        var name = node.Options.NodeName;
+        (_api, _queues, _loggers) = (api, queues, loggers);
+        var (name, time) = (node.Options.NodeName, queues.Time);
         _ownNode = new OwnNode(api, name, time, loggers.CreateLogger<OwnNode>(), jitter);
         _pods = new KnownPods(api, name, time, loggers.CreateLogger<KnownPods>(), jitter);
-        _events = new PodEvents(api, name, time, loggers.CreateLogger<PodEvents>(), metrics);
+        _events = new PodEvents(api, name, queues, loggers.CreateLogger<PodEvents>(), metrics);
         _annotations = new PodAnnotationReader(
             api, _pods, (pod, message) => _events.Report(pod, PodEvents.AnnotationsIgnored, message), time, loggers.CreateLogger<PodAnnotationReader>());
         _annotations.Start();
@@ -72,7 +72,7 @@ public sealed class KubernetesLink : IKubernetesLink, IAgentPart
 
     public Task<string?> ReadClusterUidAsync(CancellationToken cancellationToken) => ClusterUid.ReadAsync(_api, cancellationToken);
 
-    public INodeObjects FollowNodes() => new KubernetesNodeObjects(_api, _time, _loggers.CreateLogger<KubernetesNodeObjects>());
+    public INodeObjects FollowNodes() => new KubernetesNodeObjects(_api, _queues, _loggers.CreateLogger<KubernetesNodeObjects>());
 
     /// <summary>Follows the API's objects until cancelled.</summary>
     public Task RunAsync(CancellationToken cancellationToken) =>

@@ -3,7 +3,6 @@ using Fabric.Agent.Base;
 using Fabric.Agent.Endpoints;
 using Fabric.Agent.Options;
 using Fabric.Datapath.Reconcile;
-using Fabric.Entities;
 using Fabric.Kubernetes;
 using Microsoft.Extensions.Logging;
 
@@ -13,7 +12,7 @@ namespace Fabric.Agent.Kubernetes;
 /// <remarks>Lives on the event loop.</remarks>
 /// <param name="jitter">Returns a new number from 0 to 1 on each call.</param>
 internal sealed class KubernetesReports(IKubernetesApi api, KubernetesLink link, NodeParameters node, Func<Readiness> readiness, NodeView view,
-    Reconciler reconciler, Func<NodeState> state, TimeProvider time, ILoggerFactory loggers, Func<double> jitter) : IAgentPart
+    Reconciler reconciler, NodeProjection projection, WorkQueues queues, ILoggerFactory loggers, Func<double> jitter) : IAgentPart
 {
     public bool StartsBeforeRecovery => true;
 
@@ -22,10 +21,11 @@ internal sealed class KubernetesReports(IKubernetesApi api, KubernetesLink link,
         var options = node.Options;
         await TaskGroup.RunAsync(groupToken =>
         [
-            new NodeObjectReconciler(api, link.OwnNode, options.NodeName, options.StartupTaint, readiness, () => reconciler.OutageReason, time,
+            new NodeObjectReconciler(api, link.OwnNode, options.NodeName, options.StartupTaint, readiness, () => reconciler.OutageReason, queues,
                 loggers.CreateLogger<NodeObjectReconciler>()).RunAsync(groupToken),
-            new NodeNetworkReporter(api, link.OwnNode, node, view.ReadSummary, time, loggers.CreateLogger<NodeNetworkReporter>(), jitter).RunAsync(groupToken),
-            new InterfaceStatusWriter(api, link.Pods, state, time, loggers.CreateLogger<InterfaceStatusWriter>()).RunAsync(groupToken),
+            new NodeNetworkReporter(api, link.OwnNode, node, view.ReadSummary, queues, loggers.CreateLogger<NodeNetworkReporter>(), jitter)
+                .RunAsync(groupToken),
+            new InterfaceStatusWriter(api, link.Pods, projection, queues, loggers.CreateLogger<InterfaceStatusWriter>()).RunAsync(groupToken),
         ], cancellationToken);
     }
 }

@@ -19,7 +19,7 @@ namespace Fabric.Agent.Kubernetes;
 /// </remarks>
 /// <param name="jitter">Returns a random number from 0 to 1 that spreads out the nodes' watch retries.</param>
 public sealed class NodeNetworkReporter(
-    IKubernetesApi api, OwnNode ownNode, NodeParameters node, Func<AgentStatus> readStatus, TimeProvider time, ILogger<NodeNetworkReporter> log,
+    IKubernetesApi api, OwnNode ownNode, NodeParameters node, Func<AgentStatus> readStatus, WorkQueues queues, ILogger<NodeNetworkReporter> log,
     Func<double>? jitter = null)
 {
     /// <summary>The token bucket's size: this many condition transitions are written without delay, because users and programs wait for them.</summary>
@@ -34,12 +34,13 @@ public sealed class NodeNetworkReporter(
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(2);
 
     private readonly Informer<NodeNetworkObject, NodeNetworkObject> _stored = new(api, NodeNetworkObject.Resource,
-        new ObjectQuery(FieldSelector: $"metadata.name={node.Options.NodeName.Value}"), o => o, time, log, jitter);
+        new ObjectQuery(FieldSelector: $"metadata.name={node.Options.NodeName.Value}"), o => o, queues.Time, log, jitter);
 
-    private readonly Backoff _backoff = new(TimeSpan.FromSeconds(30));
+    private readonly WorkQueue _queue = queues.Create(new WorkQueueOptions("node-network") { Problem = "this node's NodeNetwork was not written" }, log);
+    private readonly TimeProvider _time = queues.Time;
+    private (double Tokens, long At) _bucket = (Burst, queues.Time.GetTimestamp());
     private NodeNetworkStatus? _written;
     private string? _handledMarkVersion;
-    private string? _lastError;
 
     /// <summary>Keeps the object up to date until cancelled, and then marks the agent as stopped.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
@@ -58,9 +59,9 @@ public sealed class NodeNetworkReporter(
     /// <summary>Marks this agent as stopped. The leader does that too, but there is no leader when all agents stop.</summary>
     private async Task ReportStopAsync(NodeNetworkStatus last)
     {
-        var now = time.GetUtcNow();
+        var now = _time.GetUtcNow();
         var stopped = AgentAbsence.Condition(new AbsentAgent(MemberState.Down, "its agent has stopped", now));
-        using var deadline = new CancellationTokenSource(StopTimeout, time);
+        using var deadline = new CancellationTokenSource(StopTimeout, _time);
         try
         {
             await PatchAsync(last with { Conditions = [stopped, .. last.Conditions.Where(c => c.Type != stopped.Type)], LastUpdated = now }, deadline.Token);
@@ -75,30 +76,33 @@ public sealed class NodeNetworkReporter(
     private async Task ReportAsync(CancellationToken cancellationToken)
     {
         await ownNode.WaitAsync(cancellationToken);
-        var (tokens, writtenAt) = ((double)Burst, time.GetTimestamp());
-        while (true)
+        await _queue.RunAsync(ReconcileAsync, cancellationToken);
+    }
+
+    private async ValueTask<WorkResult> ReconcileAsync(CancellationToken cancellationToken)
+    {
+        // The watch may deliver the absence mark again after it has been overwritten.
+        var mark = _stored.Objects.Values.FirstOrDefault(o => AgentAbsence.IsSetOn(o) && o.Metadata.ResourceVersion != _handledMarkVersion);
+        var agent = readStatus();
+        var status = NodeNetworkReport.Of(agent, node, mark?.Status ?? _written);
+        var newTokens = _time.GetElapsedTime(_bucket.At) / WriteInterval;
+        var isDue = _written is null || (_bucket.Tokens + newTokens >= 1 && !StatusesOf(status).SequenceEqual(StatusesOf(_written)))
+            || (newTokens >= 1 && (mark is not null || IsOutdated() || !NodeNetworkReport.AreEquivalent(status, _written)));
+        if (!isDue)
+            return WorkResult.RequeueAfter(agent.Readiness.IsReady ? PollInterval : PollIntervalUntilReady);
+        try
         {
-            // The watch may deliver the absence mark again after it has been overwritten.
-            var mark = _stored.Objects.Values.FirstOrDefault(o => AgentAbsence.IsSetOn(o) && o.Metadata.ResourceVersion != _handledMarkVersion);
-            var agent = readStatus();
-            var status = NodeNetworkReport.Of(agent, node, mark?.Status ?? _written);
-            var newTokens = time.GetElapsedTime(writtenAt) / WriteInterval;
-            var isDue = _written is null || (tokens + newTokens >= 1 && !StatusesOf(status).SequenceEqual(StatusesOf(_written)))
-                || (newTokens >= 1 && (mark is not null || IsOutdated() || !NodeNetworkReport.AreEquivalent(status, _written)));
-            if (!isDue)
-            {
-                await Task.Delay(agent.Readiness.IsReady ? PollInterval : PollIntervalUntilReady, time, cancellationToken);
-            }
-            else if (await TryWriteAsync(status, cancellationToken))
-            {
-                _handledMarkVersion = mark?.Metadata.ResourceVersion ?? _handledMarkVersion;
-                (tokens, writtenAt) = (Math.Min(Burst, tokens + newTokens) - 1, time.GetTimestamp());
-            }
-            else
-            {
-                await Task.Delay(_backoff.Next(), time, cancellationToken);
-            }
+            await WriteAsync(status, cancellationToken);
         }
+        catch (KubernetesException e)
+        {
+            return e.Fault == ApiFault.NotFound
+                ? WorkResult.FailedIf($"{e.Message}; is the CustomResourceDefinition nodenetworks.fabric.cni.dev installed?")
+                : e.ToWorkResult();
+        }
+        (_written, _handledMarkVersion) = (status, mark?.Metadata.ResourceVersion ?? _handledMarkVersion);
+        _bucket = (Math.Min(Burst, _bucket.Tokens + newTokens) - 1, _time.GetTimestamp());
+        return WorkResult.RequeueAfter(TimeSpan.Zero);
 
         static IEnumerable<(string, string)> StatusesOf(NodeNetworkStatus status) => status.Conditions.Select(c => (c.Type, c.Status));
     }
@@ -107,25 +111,6 @@ public sealed class NodeNetworkReporter(
     /// <remarks>Only the time is compared, because an older CustomResourceDefinition may prune other fields.</remarks>
     private bool IsOutdated() => _stored.HasSynced
         && _stored.Objects.Values.FirstOrDefault()?.Status?.LastUpdated.ToUnixTimeSeconds() != _written?.LastUpdated.ToUnixTimeSeconds();
-
-    private async Task<bool> TryWriteAsync(NodeNetworkStatus status, CancellationToken cancellationToken)
-    {
-        try
-        {
-            await WriteAsync(status, cancellationToken);
-            _backoff.Reset();
-            (_written, _lastError) = (status, null);
-            return true;
-        }
-        catch (KubernetesException e)
-        {
-            var advice = e.Fault == ApiFault.NotFound ? "; is the CustomResourceDefinition nodenetworks.fabric.cni.dev installed?" : "";
-            if (_lastError != e.Message)
-                log.LogWarning("this node's NodeNetwork was not written: {Reason}{Advice}", e.Message, advice);
-            _lastError = e.Message;
-            return false;
-        }
-    }
 
     private async Task WriteAsync(NodeNetworkStatus status, CancellationToken cancellationToken)
     {

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Fabric.Actors;
 using Fabric.Agent.Base;
 using Fabric.Kubernetes;
 using Fabric.Messages;
@@ -14,17 +15,21 @@ namespace Fabric.Agent.Kubernetes;
 /// <remarks>Lives on the event loop.</remarks>
 /// <param name="outage">Why the node can't forward; null if it can.</param>
 public sealed class NodeObjectReconciler(
-    IKubernetesApi api, OwnNode ownNode, NodeName node, string? startupTaint, Func<Readiness> readiness, Func<string?> outage, TimeProvider time,
+    IKubernetesApi api, OwnNode ownNode, NodeName node, string? startupTaint, Func<Readiness> readiness, Func<string?> outage, WorkQueues queues,
     ILogger<NodeObjectReconciler> log)
 {
     private const string Condition = "NetworkUnavailable", Up = "FabricIsUp", Down = "FabricIsDown";
 
-    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
+    /// <summary>Readiness has no change signal. A ready node only has to notice the start of an outage, which is not urgent.</summary>
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1), PollIntervalWhileReady = TimeSpan.FromSeconds(5);
 
     /// <summary>How long an outage lasts before it is reported. A restart of Open vSwitch takes less time.</summary>
     private static readonly TimeSpan OutageGrace = TimeSpan.FromSeconds(15);
 
-    private readonly Backoff _backoff = new(TimeSpan.FromSeconds(30));
+    private readonly WorkQueue _queue = queues.Create(
+        new WorkQueueOptions("node-object") { Problem = $"the condition or startup taint of Node {node} can't be updated; retrying" }, log);
+
+    private long? _outageSince;
 
     /// <summary>Removes the condition from a Node object when Fabric is uninstalled. A condition set by another network plugin stays.</summary>
     /// <returns>Whether the condition existed.</returns>
@@ -44,26 +49,35 @@ public sealed class NodeObjectReconciler(
     }
 
     /// <summary>Reconciles the Node object until cancelled.</summary>
-    public async Task RunAsync(CancellationToken cancellationToken)
+    public Task RunAsync(CancellationToken cancellationToken) =>
+        TaskGroup.RunAsync(token => [_queue.RunAsync(ReconcileAsync, token), ownNode.Changed.SubscribeAsync(_queue.Add, token)], cancellationToken);
+
+    private async ValueTask<WorkResult> ReconcileAsync(CancellationToken cancellationToken)
     {
-        var forwardedAt = time.GetTimestamp();
-        while (true)
+        var (cause, nodeReadiness) = (outage(), readiness());
+        _outageSince = cause is null ? null : _outageSince ?? queues.Time.GetTimestamp();
+        if (ownNode.Current is not { } current || ChangesFor(current, nodeReadiness, cause) is not { Count: > 0 } changes)
+            return WorkResult.RequeueAfter(nodeReadiness.IsReady ? PollIntervalWhileReady : PollInterval);
+        try
         {
-            var cause = outage();
-            forwardedAt = cause is null ? time.GetTimestamp() : forwardedAt;
-            var isOverdue = time.GetElapsedTime(forwardedAt) >= OutageGrace;
-            if (ownNode.Current is not { } current || ChangesFor(current, cause, isOverdue) is not { Count: > 0 } changes)
-                await Task.Delay(PollInterval, time, cancellationToken);
-            else if (await TryPatchAsync(changes, cancellationToken))
-                await Task.Delay(_backoff.Reset(), time, cancellationToken); // Avoids a hot loop if another controller reverts the change.
-            else
-                await Task.Delay(_backoff.Next(), time, cancellationToken);
+            foreach (var (patch, subresource, description) in changes)
+            {
+                await api.PatchAsync(NodeObject.Resource, null, node.Value, patch, subresource, cancellationToken);
+                log.LogInformation("updated Node {Node}: {Change}", node, description);
+            }
+            // The pause avoids a hot loop if another controller reverts the change.
+            return WorkResult.RequeueAfter(PollInterval) with { Pause = PollInterval };
+        }
+        catch (KubernetesException e)
+        {
+            return e.ToWorkResult();
         }
     }
 
-    private List<(ApiPatch Patch, string? Subresource, string Description)> ChangesFor(NodeObject current, string? cause, bool isOverdue)
+    private List<(ApiPatch Patch, string? Subresource, string Description)> ChangesFor(NodeObject current, Readiness nodeReadiness, string? cause)
     {
-        var (changes, nodeReadiness) = (new List<(ApiPatch, string?, string)>(), readiness());
+        var changes = new List<(ApiPatch, string?, string)>();
+        var isOverdue = _outageSince is { } since && queues.Time.GetElapsedTime(since) >= OutageGrace;
         var condition = current.Status?.Conditions?.FirstOrDefault(c => c.Type == Condition);
         // If another plugin has set the condition, Fabric may have no pods here. Override it only if existing pods are affected.
         if (isOverdue && condition?.Status != "True" && (condition?.Reason == Up || nodeReadiness.Code == (int)CniErrorCode.NotAvailableAndImpaired))
@@ -78,28 +92,9 @@ public sealed class NodeObjectReconciler(
         return changes;
     }
 
-    private async Task<bool> TryPatchAsync(
-        List<(ApiPatch Patch, string? Subresource, string Description)> changes, CancellationToken cancellationToken)
-    {
-        try
-        {
-            foreach (var (patch, subresource, description) in changes)
-            {
-                await api.PatchAsync(NodeObject.Resource, null, node.Value, patch, subresource, cancellationToken);
-                log.LogInformation("updated Node {Node}: {Change}", node, description);
-            }
-            return true;
-        }
-        catch (KubernetesException e)
-        {
-            log.LogWarning("the condition or startup taint of Node {Node} can't be updated; retrying: {Reason}", node, e.Message);
-            return false;
-        }
-    }
-
     private byte[] ConditionPatch(string status, string reason, string message)
     {
-        var now = KubernetesTimeConverter.Format(time.GetUtcNow());
+        var now = KubernetesTimeConverter.Format(queues.Time.GetUtcNow());
         return Encode(new JsonObject
         {
             ["status"] = new JsonObject

@@ -14,7 +14,7 @@ namespace Fabric.Agent.Kubernetes;
 /// server, the oldest events are dropped and counted.
 /// </remarks>
 /// <param name="metrics">Counts the dropped events; null counts nothing.</param>
-public sealed class PodEvents(IKubernetesApi api, NodeName node, TimeProvider time, ILogger<PodEvents> log, NodeMetrics? metrics) : IPodCallObserver
+public sealed class PodEvents(IKubernetesApi api, NodeName node, WorkQueues queues, ILogger<PodEvents> log, NodeMetrics? metrics) : IPodCallObserver
 {
     /// <summary>The limit of series in memory, written or not. A series is one Event that counts the repeats of one reason for one pod.</summary>
     public const int MaxSeries = 512;
@@ -34,13 +34,11 @@ public sealed class PodEvents(IKubernetesApi api, NodeName node, TimeProvider ti
 
     private readonly PodFailures _failures = new();
     private readonly OrderedDictionary<(PodRef Pod, string Reason), PodEventSeries> _series = [];
-    private readonly PodEventWriter _writer = new(api, node, time);
-    private readonly AsyncSignal _wake = new();
-    private readonly Backoff _backoff = new(MaxBackoff);
+    private readonly PodEventWriter _writer = new(api, node, queues.Time);
+    private readonly WorkQueue _queue = queues.Create(new WorkQueueOptions("events") { MaxBackoff = MaxBackoff });
 
     // Whether successful CNI calls are queued too. They matter only while they may clear an earlier failure.
     private volatile bool _queuesSuccesses;
-    private TimeSpan _notBefore;
     private string? _fault;
 
     /// <inheritdoc/>
@@ -55,7 +53,7 @@ public sealed class PodEvents(IKubernetesApi api, NodeName node, TimeProvider ti
     {
         var key = (pod, reason);
         if (!_series.Remove(key, out var series))
-            series = new PodEventSeries(pod, reason, time.GetUtcNow());
+            series = new PodEventSeries(pod, reason, queues.Time.GetUtcNow());
         if (_series.Count == MaxSeries)
         {
             if (!_series.GetAt(0).Value.IsWritten)
@@ -63,13 +61,13 @@ public sealed class PodEvents(IKubernetesApi api, NodeName node, TimeProvider ti
             _series.RemoveAt(0);
         }
         _series.Add(key, series);
-        series.Add($"{KubectlCommands.Rewrite(message, node)} (node {node})", time.GetUtcNow());
-        _wake.Set();
+        series.Add($"{KubectlCommands.Rewrite(message, node)} (node {node})", queues.Time.GetUtcNow());
+        _queue.Add();
     }
 
     /// <summary>Writes until cancelled; events that are still unwritten then are lost.</summary>
     public Task RunAsync(CancellationToken cancellationToken) =>
-        TaskGroup.RunAsync(groupToken => [ProcessCallsAsync(groupToken), WriteAsync(groupToken)], cancellationToken);
+        TaskGroup.RunAsync(groupToken => [ProcessCallsAsync(groupToken), _queue.RunAsync(WriteNextAsync, groupToken)], cancellationToken);
 
     private async Task ProcessCallsAsync(CancellationToken cancellationToken)
     {
@@ -86,35 +84,17 @@ public sealed class PodEvents(IKubernetesApi api, NodeName node, TimeProvider ti
         }
     }
 
-    private async Task WriteAsync(CancellationToken cancellationToken)
+    private async ValueTask<WorkResult> WriteNextAsync(CancellationToken cancellationToken)
     {
-        while (true)
-        {
-            var (next, due) = Next();
-            if (next is null)
-                await _wake.WaitAsync(cancellationToken);
-            else if (due > Now())
-                await _wake.WaitAsync(due - Now(), time, cancellationToken);
-            else
-                await WriteAsync(next, cancellationToken);
-        }
-    }
-
-    /// <summary>The next series to write, and when it is due.</summary>
-    private (PodEventSeries? Series, TimeSpan Due) Next()
-    {
-        foreach (var (key, series) in _series.Where(s => s.Value.IsWritten && time.GetUtcNow() - s.Value.LastAt > EventLifetime).ToList())
+        foreach (var (key, _) in _series.Where(s => s.Value.IsWritten && queues.Time.GetUtcNow() - s.Value.LastAt > EventLifetime).ToList())
             _series.Remove(key);
-        var next = _series.Values.Where(s => !s.IsWritten).MinBy(s => s.NotBefore);
-        return next is null ? default : (next, next.NotBefore > _notBefore ? next.NotBefore : _notBefore);
-    }
-
-    private async Task WriteAsync(PodEventSeries series, CancellationToken cancellationToken)
-    {
+        if (_series.Values.Where(s => !s.IsWritten).MinBy(s => s.NotBefore) is not { } series)
+            return WorkResult.Done;
+        if (series.NotBefore > Now())
+            return WorkResult.RequeueAfter(series.NotBefore - Now());
         try
         {
             await _writer.WriteAsync(series, cancellationToken);
-            _backoff.Reset();
             _fault = null;
         }
         catch (KubernetesException e)
@@ -122,15 +102,13 @@ public sealed class PodEvents(IKubernetesApi api, NodeName node, TimeProvider ti
             if (_fault != e.Message)
                 log.LogWarning("the event {Event} of pod {Pod} could not be written: {Reason}", series.Reason, series.Pod, e.Message);
             _fault = e.Message;
-            if (!e.IsTransient && e.Fault is not (ApiFault.Conflict or ApiFault.Unauthorized))
-            {
-                // The event's namespace is being deleted, or the API server will never accept the event.
-                _series.Remove((series.Pod, series.Reason));
-                metrics?.PodEventDropped();
-                return;
-            }
-            _notBefore = Now() + _backoff.Next(e.RetryAfter);
+            if (e.IsTransient || e.Fault is ApiFault.Conflict or ApiFault.Unauthorized)
+                return e.ToWorkResult();
+            // The event's namespace is being deleted, or the API server will never accept the event.
+            _series.Remove((series.Pod, series.Reason));
+            metrics?.PodEventDropped();
         }
+        return WorkResult.RequeueAfter(TimeSpan.Zero);
     }
 
     private static void CountDropped(NodeMetrics? metrics, PodCall dropped)
@@ -139,5 +117,5 @@ public sealed class PodEvents(IKubernetesApi api, NodeName node, TimeProvider ti
             metrics?.PodEventDropped();
     }
 
-    private TimeSpan Now() => time.GetElapsedTime(0);
+    private TimeSpan Now() => queues.Time.GetElapsedTime(0);
 }

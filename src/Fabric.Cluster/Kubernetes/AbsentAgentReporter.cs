@@ -14,11 +14,10 @@ namespace Fabric.Cluster.Kubernetes;
 /// loop.
 /// </remarks>
 /// <param name="log">Logs a failure once, however long it lasts.</param>
-internal sealed class AbsentAgentReporter(IKubernetesApi api, TimeProvider time, ILogger log)
+internal sealed class AbsentAgentReporter(IKubernetesApi api, WorkQueues queues, ILogger log)
 {
-    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(2);
-
-    private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(30);
+    /// <summary>A pass reads all absent agents, so the changes of a burst share one.</summary>
+    private static readonly TimeSpan MinInterval = TimeSpan.FromSeconds(1);
 
     /// <summary>An agent that stopped gracefully, as in an upgrade, usually restarts within this time.</summary>
     private static readonly TimeSpan RestartGracePeriod = TimeSpan.FromSeconds(30);
@@ -29,10 +28,11 @@ internal sealed class AbsentAgentReporter(IKubernetesApi api, TimeProvider time,
         o => new CachedStatus(o.Metadata.ResourceVersion, o.Status is { Conditions.IsDefault: false } status ? status.Conditions : [])
         {
             OwnerlessUid = o.Metadata.OwnerReferences is { IsDefaultOrEmpty: false } ? null : o.Metadata.Uid,
-        }, time, log);
+        }, queues.Time, log);
 
     private readonly SortedDictionary<NodeName, (AbsentAgent Agent, long At)> _marked = [];
-    private readonly FailureStreak _failures = new();
+    private readonly ObjectWriter _writer = new(api, queues, "absent-agents", "the NodeNetworks of unreachable agents can't be updated", log);
+    private readonly ChangeSignal _changed = new();
 
     private sealed record CachedStatus(string? Version, ImmutableArray<ObjectCondition> Conditions)
     {
@@ -45,53 +45,50 @@ internal sealed class AbsentAgentReporter(IKubernetesApi api, TimeProvider time,
         _objects.Objects.Where(o => o.Value.OwnerlessUid is not null).Select(o => (o.Key.Name, o.Value.OwnerlessUid));
 
     /// <summary>The nodes without a running agent.</summary>
-    public ImmutableSortedDictionary<NodeName, AbsentAgent> Absent { get; set; } = ImmutableSortedDictionary<NodeName, AbsentAgent>.Empty;
+    public ImmutableSortedDictionary<NodeName, AbsentAgent> Absent
+    {
+        get;
+        set
+        {
+            if (!field.IsEmpty || !value.IsEmpty)
+                _changed.Raise();
+            field = value;
+        }
+    } = ImmutableSortedDictionary<NodeName, AbsentAgent>.Empty;
 
     /// <summary>Updates the NodeNetworks of absent agents until cancelled.</summary>
-    public Task RunAsync(CancellationToken cancellationToken) =>
-        TaskGroup.RunAsync(token => [_objects.RunAsync(token), MarkAsync(token)], cancellationToken);
+    public Task RunAsync(CancellationToken cancellationToken) => TaskGroup.RunAsync(token =>
+    [
+        _objects.RunAsync(token), _objects.Changed.ForwardAsync(_changed, token), _writer.RunAsync(token),
+        _changed.SubscribeAsync(Plan, MinInterval, queues.Time, token),
+    ], cancellationToken);
 
-    private async Task MarkAsync(CancellationToken cancellationToken)
+    private void Plan()
     {
-        while (true)
+        foreach (var returned in _marked.Keys.Where(n => !Absent.ContainsKey(n)).ToList())
+            _marked.Remove(returned);
+        foreach (var (node, agent) in Absent)
         {
-            foreach (var returned in _marked.Keys.Where(n => !Absent.ContainsKey(n)).ToList())
-                _marked.Remove(returned);
-            await Task.Delay(await TryMarkAsync(Absent, cancellationToken) ? PollInterval : RetryAfter, time, cancellationToken);
+            var key = new ObjectKey(null, node.Value);
+            if (_objects.Objects.GetValueOrDefault(key) is not { } cached || !IsOutdated(cached, agent))
+                continue;
+            _writer.Set(new ObjectWrite(NodeNetworkObject.Resource.Kind, key, cached.Version, agent,
+                (client, token) => MarkAsync(client, node, agent, cached, token)) { Delay = DelayFor(node, agent) });
         }
+        _writer.Prune();
     }
 
-    private async Task<bool> TryMarkAsync(ImmutableSortedDictionary<NodeName, AbsentAgent> absent, CancellationToken cancellationToken)
+    private static bool IsOutdated(CachedStatus cached, AbsentAgent agent) => cached.Conditions.FirstOrDefault(c => c.Type == AgentAbsence.Type) is { } ready
+        && ready with { LastTransitionTime = null } != AgentAbsence.Condition(agent) with { LastTransitionTime = null };
+
+    private TimeSpan DelayFor(NodeName node, AbsentAgent agent)
     {
-        try
-        {
-            foreach (var (node, agent) in absent)
-            {
-                if (_objects.Objects.TryGetValue(new ObjectKey(null, node.Value), out var cached) && IsDue(node, agent, cached))
-                    await MarkAsync(node, agent, cached, cancellationToken);
-            }
-            _failures.Reset();
-            return true;
-        }
-        catch (KubernetesException e)
-        {
-            if (_failures.RecordFailure())
-                log.LogWarning("the NodeNetworks of unreachable agents can't be updated: {Reason}", e.Message);
-            return false;
-        }
+        if (_marked.TryGetValue(node, out var last) && last.Agent == agent)
+            return RepeatAfter - queues.Time.GetElapsedTime(last.At);
+        return agent.State == MemberState.Unreachable ? TimeSpan.Zero : RestartGracePeriod - (queues.Time.GetUtcNow() - agent.Since);
     }
 
-    private bool IsDue(NodeName node, AbsentAgent agent, CachedStatus cached)
-    {
-        if (agent.State != MemberState.Unreachable && time.GetUtcNow() - agent.Since < RestartGracePeriod)
-            return false;
-        if (_marked.TryGetValue(node, out var last) && last.Agent == agent && time.GetElapsedTime(last.At) < RepeatAfter)
-            return false;
-        return cached.Conditions.FirstOrDefault(c => c.Type == AgentAbsence.Type) is { } ready
-            && ready with { LastTransitionTime = null } != AgentAbsence.Condition(agent) with { LastTransitionTime = null };
-    }
-
-    private async Task MarkAsync(NodeName node, AbsentAgent agent, CachedStatus cached, CancellationToken cancellationToken)
+    private async Task MarkAsync(IKubernetesApi client, NodeName node, AbsentAgent agent, CachedStatus cached, CancellationToken cancellationToken)
     {
         // A merge patch replaces the whole list. The resourceVersion makes it fail if the agent has written meanwhile.
         var conditions = cached.Conditions.Where(c => c.Type != AgentAbsence.Type).Prepend(AgentAbsence.Condition(agent));
@@ -104,14 +101,7 @@ internal sealed class AbsentAgentReporter(IKubernetesApi api, TimeProvider time,
                     JsonSerializer.SerializeToNode(c, KubernetesJson.Default.ObjectCondition))]),
             },
         }.ToJsonString()));
-        try
-        {
-            await api.PatchAsync(NodeNetworkObject.Resource, null, node.Value, patch, "status", cancellationToken);
-            _marked[node] = (agent, time.GetTimestamp());
-        }
-        catch (KubernetesException e) when (e.Fault is ApiFault.Conflict or ApiFault.NotFound)
-        {
-            // The watch delivers the latest object, and the next poll decides again.
-        }
+        await client.PatchAsync(NodeNetworkObject.Resource, null, node.Value, patch, "status", cancellationToken);
+        _marked[node] = (agent, queues.Time.GetTimestamp());
     }
 }

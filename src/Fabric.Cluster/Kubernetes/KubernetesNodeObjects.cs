@@ -11,13 +11,13 @@ namespace Fabric.Cluster.Kubernetes;
 /// Watches the Node objects (name, uid, labels, addresses and pod CIDRs), and updates the NodeNetworks of nodes without an agent. An instance runs once,
 /// for one leader term.
 /// </summary>
-public sealed class KubernetesNodeObjects(IKubernetesApi api, TimeProvider time, ILogger log) : INodeObjects
+public sealed class KubernetesNodeObjects(IKubernetesApi api, WorkQueues queues, ILogger log) : INodeObjects
 {
     private readonly Informer<NodeObject, NodeObservation?> _nodes = new(
-        api, NodeObject.Resource, ObjectQuery.All, n => Observe(n, log), time, log);
+        api, NodeObject.Resource, ObjectQuery.All, n => Observe(n, log), queues.Time, log);
 
-    private readonly AbsentAgentReporter _absenceReporter = new(api, time, log);
-    private readonly NodeNetworkCollector _collector = new(api, time, log);
+    private readonly AbsentAgentReporter _absenceReporter = new(api, queues, log);
+    private readonly NodeNetworkCollector _collector = new(api, queues.Time, log);
 
     private ImmutableSortedDictionary<ObjectKey, NodeObservation?>? _cachedObjects;
     private ImmutableSortedDictionary<NodeName, NodeObservation> _observations = ImmutableSortedDictionary<NodeName, NodeObservation>.Empty;

@@ -12,9 +12,7 @@ internal sealed class CheckpointWriter<TState>(IEntity<TState> entity, Persisten
     /// <summary>Checkpoints are written at most once a second, and large ones at this average rate.</summary>
     private const double BytesPerSecond = 50_000;
 
-    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(10);
-
-    private readonly ChangeSignal _changed = new();
+    private readonly WorkQueue _queue = cluster.Queues.Create(new WorkQueueOptions("checkpoints") { MinBackoff = TimeSpan.FromSeconds(5) });
     private bool _isDirty;
 
     public Checkpoint<TState>? Current { get; private set; } = Load(entity, id, cluster);
@@ -29,7 +27,7 @@ internal sealed class CheckpointWriter<TState>(IEntity<TState> entity, Persisten
         var latest = Current?.Latest > position.Hlc ? Current.Latest : position.Hlc;
         Current = new Checkpoint<TState>(state, position, latest, cluster.Identity.Current ?? Current?.Store);
         _isDirty = true;
-        _changed.Raise();
+        _queue.Add();
     }
 
     /// <summary>Saves changes until cancelled, and then the last one.</summary>
@@ -37,12 +35,13 @@ internal sealed class CheckpointWriter<TState>(IEntity<TState> entity, Persisten
     {
         try
         {
-            while (true)
+            await _queue.RunAsync(async _ =>
             {
-                await _changed.UntilAsync(() => _isDirty, cancellationToken);
+                if (!_isDirty)
+                    return WorkResult.Done;
                 await AddStoreIdentityAsync();
-                await Task.Delay(await SaveAsync(), cluster.Time, cancellationToken);
-            }
+                return await SaveAsync();
+            }, cancellationToken);
         }
         finally
         {
@@ -66,15 +65,14 @@ internal sealed class CheckpointWriter<TState>(IEntity<TState> entity, Persisten
         }
     }
 
-    /// <returns>The pause before the next write.</returns>
-    private async Task<TimeSpan> SaveAsync()
+    private async Task<WorkResult> SaveAsync()
     {
         var checkpoint = Current!;
         _isDirty = false;
         if (await cluster.Checkpoints.WriteAsync(id, () => checkpoint.Encode(entity)) is { } bytes && checkpoint.Store is not null)
-            return TimeSpan.FromSeconds(Math.Max(1, bytes / BytesPerSecond));
+            return WorkResult.Done with { Pause = TimeSpan.FromSeconds(Math.Max(1, bytes / BytesPerSecond)) };
         _isDirty = true;
-        return RetryDelay;
+        return WorkResult.FailedIf($"the checkpoint of {id} is not saved, or lacks the store's identity");
     }
 
     private static Checkpoint<TState>? Load(IEntity<TState> entity, PersistenceId id, ClusterReplicas cluster)

@@ -7,7 +7,7 @@ namespace Fabric.Cluster;
 
 /// <summary>This node's replicas of the cluster's streams (docs/decisions/0041-rebuilding-the-store.md). Used on the event loop.</summary>
 /// <param name="lifetime">Cancels the requests that the replicas share.</param>
-public sealed class ClusterReplicas(IClusterStore store, ICheckpointStore checkpoints, ReplicaSettings settings, TimeProvider time, CancellationToken lifetime)
+public sealed class ClusterReplicas(IClusterStore store, ICheckpointStore checkpoints, ReplicaSettings settings, WorkQueues queues, CancellationToken lifetime)
 {
     /// <summary>How long writes pause after a rebuild, so that other streams can be rebuilt, and nodes with newer replicas can merge them.</summary>
     private static readonly TimeSpan PauseAfterRebuild = TimeSpan.FromSeconds(8);
@@ -37,11 +37,13 @@ public sealed class ClusterReplicas(IClusterStore store, ICheckpointStore checkp
 
     internal ReplicaSettings Settings => settings;
 
-    internal TimeProvider Time => time;
+    internal WorkQueues Queues => queues;
+
+    internal TimeProvider Time => queues.Time;
 
     internal StoreIdentityReader Identity { get; } = new(store, settings, lifetime);
 
-    internal UnreplicatedMeshAuditor UnreplicatedMeshAuditor { get; } = new(store, settings, time);
+    internal UnreplicatedMeshAuditor UnreplicatedMeshAuditor { get; } = new(store, settings, queues.Time);
 
     /// <summary>Why this node must not append now; null if it may.</summary>
     internal string? WritePauseReason => DataLoss ?? (IsPausedAfterRebuild ? "the cluster store was just rebuilt; writes resume in a few seconds" : null);
@@ -53,7 +55,7 @@ public sealed class ClusterReplicas(IClusterStore store, ICheckpointStore checkp
     /// <summary>This node's position among the members, ordered by name.</summary>
     private int Rank => Members?.State?.Members.Keys.Count(n => n.CompareTo(settings.Node.Node) < 0) ?? 0;
 
-    private bool IsPausedAfterRebuild => _rebuiltAt is { } at && time.GetElapsedTime(at) < PauseAfterRebuild;
+    private bool IsPausedAfterRebuild => _rebuiltAt is { } at && Time.GetElapsedTime(at) < PauseAfterRebuild;
 
     private StreamReplica<Membership.State>? Members => _replicas.Values.OfType<StreamReplica<Membership.State>>().FirstOrDefault();
 
@@ -64,7 +66,7 @@ public sealed class ClusterReplicas(IClusterStore store, ICheckpointStore checkp
         Membership.State? audited = null;
         for (var round = 1; ; round++)
         {
-            await Task.Delay(AuditInterval, time, cancellationToken);
+            await Task.Delay(AuditInterval, Time, cancellationToken);
             var isStandby = !isLeader();
             if (isStandby && !(isLeaderFailing() && Rank < StandbyAuditors))
                 continue;
@@ -107,11 +109,11 @@ public sealed class ClusterReplicas(IClusterStore store, ICheckpointStore checkp
         if (rebuilt is null || rebuilt.Cause == RebuildCause.Renumbered || Rebuilds.GetValueOrDefault(stream)?.At == rebuilt.At)
             return;
         Rebuilds = Rebuilds.SetItem(stream, rebuilt);
-        if (time.GetUtcNow() - rebuilt.At >= MaxRebuildAge)
+        if (Time.GetUtcNow() - rebuilt.At >= MaxRebuildAge)
             return;
         if (!IsPausedAfterRebuild)
             settings.OnRebuilt();
-        _rebuiltAt = time.GetTimestamp();
+        _rebuiltAt = Time.GetTimestamp();
         settings.Log.LogWarning("{Stream}: {Event}", stream, rebuilt.Describe());
     }
 }

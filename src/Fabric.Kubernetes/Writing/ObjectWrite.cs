@@ -18,7 +18,8 @@ public sealed record ObjectWrite(string Kind, ObjectKey Object, string? Version,
 
     /// <summary>Merges fields into the status of the version that was read.</summary>
     public static ObjectWrite Status<T>(ResourceKind<T> kind, T read, object content, Func<JsonObject> fields)
-        where T : class, IApiObject => Patch(kind, read, content, "status", () => StatusPatch.Patch(StatusPatch.Serialize(read.Metadata.ResourceVersion!, fields())));
+        where T : class, IApiObject =>
+        Patch(kind, read, content, "status", () => StatusPatch.Patch(StatusPatch.Serialize(read.Metadata.ResourceVersion!, fields())));
 
     /// <summary>Merges fields into the metadata of the version that was read.</summary>
     public static ObjectWrite Metadata<T>(ResourceKind<T> kind, T read, ObjectMeta fields)

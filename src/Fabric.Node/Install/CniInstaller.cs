@@ -1,3 +1,4 @@
+using Fabric.Actors;
 using Fabric.Agent.Base;
 using Fabric.Agent.Endpoints;
 using Fabric.Agent.Options;
@@ -14,7 +15,7 @@ namespace Fabric.Node.Install;
 /// </remarks>
 /// <param name="readiness">Whether ADD can be served; asked on the event loop.</param>
 public sealed class CniInstaller(
-    CniInstallation desired, InstalledFiles files, string socket, Func<Readiness> readiness, TimeProvider time, ILogger<CniInstaller> log,
+    CniInstallation desired, InstalledFiles files, string socket, Func<Readiness> readiness, WorkQueues queues, ILogger<CniInstaller> log,
     bool hasIptables = false)
     : IAgentPart, IStatusSource
 {
@@ -22,11 +23,10 @@ public sealed class CniInstaller(
 
     private static readonly TimeSpan CheckInterval = TimeSpan.FromMinutes(1);
 
-    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(10);
-
     private readonly ConflistReconciler? _conflist =
-        desired.Configuration is { } path ? new ConflistReconciler(path, desired.BinDir, socket, time, log) { HasIptables = hasIptables } : null;
+        desired.Configuration is { } path ? new ConflistReconciler(path, desired.BinDir, socket, queues.Time, log) { HasIptables = hasIptables } : null;
 
+    private readonly WorkQueue _queue = queues.Create(new WorkQueueOptions("cni-files") { MaxBackoff = TimeSpan.FromSeconds(8) });
     private bool _isConfigured;
     private string? _fault;
     private string? _precedenceFault;
@@ -51,19 +51,15 @@ public sealed class CniInstaller(
         : status;
 
     /// <summary>Keeps the files installed until cancelled. Disk access runs off the event loop.</summary>
-    public async Task RunAsync(CancellationToken cancellationToken)
+    public Task RunAsync(CancellationToken cancellationToken) => _queue.RunAsync(async token =>
     {
-        while (true)
-        {
-            var isReady = readiness().IsReady;
-            await Task.Delay(await Task.Run(() => ReconcileAsync(isReady), cancellationToken), time, cancellationToken);
-        }
-    }
+        var isReady = readiness().IsReady;
+        return await Task.Run(() => ReconcileAsync(isReady), token);
+    }, cancellationToken);
 
     /// <summary>Installs what can be installed now.</summary>
     /// <param name="isReady">Whether ADD can be served.</param>
-    /// <returns>The pause before the next call.</returns>
-    public async Task<TimeSpan> ReconcileAsync(bool isReady)
+    public async Task<WorkResult> ReconcileAsync(bool isReady)
     {
         try
         {
@@ -72,7 +68,7 @@ public sealed class CniInstaller(
             if (!_isConfigured && !isReady)
             {
                 _fault = null;
-                return PollInterval;
+                return WorkResult.RequeueAfter(PollInterval);
             }
             if (_conflist is not null)
                 await ConfigureAsync(_conflist);
@@ -85,10 +81,10 @@ public sealed class CniInstaller(
                 log.LogWarning("the CNI plugin is not installed on the host: {Reason}", e.Message);
             _fault = fault;
             InstalledPaths = null;
-            return RetryInterval;
+            return WorkResult.FailedIf(fault);
         }
         InstalledPaths = string.Join(", ", desired.Binaries.Take(1).Append(desired.Configuration).OfType<string>().Select(HostPathOf));
-        return CheckInterval;
+        return WorkResult.RequeueAfter(CheckInterval);
     }
 
     private async Task ConfigureAsync(ConflistReconciler list)

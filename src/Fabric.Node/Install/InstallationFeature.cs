@@ -1,3 +1,4 @@
+using Fabric.Actors;
 using Fabric.Agent.Base;
 using Fabric.Agent.Endpoints;
 using Fabric.Agent.Options;
@@ -17,7 +18,7 @@ internal static class InstallationFeature
             var stateDir = s.GetRequiredService<StateDirectory>().Path;
             return new CniInstaller(
                 installation, new InstalledFiles(stateDir), s.GetRequiredService<NodeOptions>().CniSocket, s.GetRequiredService<Func<Readiness>>(),
-                s.GetRequiredService<TimeProvider>(), s.GetLogger<CniInstaller>(), new RuntimeLinks(stateDir).HasIptables())
+                s.GetRequiredService<WorkQueues>(), s.GetLogger<CniInstaller>(), new RuntimeLinks(stateDir).HasIptables())
             {
                 Paths = HostPaths.Read(stateDir),
                 RuntimeNetwork = new RuntimeLinks(stateDir).ReadDefaultNetwork,

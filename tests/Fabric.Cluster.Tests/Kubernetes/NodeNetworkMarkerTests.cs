@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
+using Fabric.Actors;
 using Fabric.Cluster.Kubernetes;
 using Fabric.Kubernetes;
 using Fabric.KubernetesApi;
@@ -112,7 +113,7 @@ public sealed class NodeNetworkMarkerTests
             Restore("node-a");
             AgentWrites();
             Objects = new KubernetesNodeObjects(
-                new SimulatedKubernetesApi(_state) { Before = BeforeAsync }, time, new CallbackLogger(Troubles.Add));
+                new SimulatedKubernetesApi(_state) { Before = BeforeAsync }, new WorkQueues(time), new CallbackLogger(Troubles.Add));
         }
 
         public SimulatedTime Time { get; }

@@ -77,7 +77,8 @@ public sealed class RealNetworkObjectTests : IAsyncLifetime
             {apiVersion: fabric.cni.dev/v1alpha1, kind: Network, metadata: {name: "burst-{{{i}}}"}, spec: {subnets: [{cidr: 10.9.0.0/24}]}}
             """)));
         var report = new NetworkReport(1, new Vni(4096), [], 0, true, "Created", "it has a VNI");
-        await AnswerAllUntilAsync(new NetworkResult(NeedsFinalizer: true, report), all => all.Count(s => s is { HasFinalizer: true, StatusVni: not null }) == Count);
+        await AnswerAllUntilAsync(new NetworkResult(NeedsFinalizer: true, report),
+            all => all.Count(s => s is { HasFinalizer: true, StatusVni: not null }) == Count);
         await AnswerAllUntilAsync(new NetworkResult(NeedsFinalizer: false, null), all => !all.Any(s => s.HasFinalizer));
         Kubectl("delete", "--raw", NetworkObject.Resource.Path(null));
         Assert.Empty(_troubles);

@@ -193,7 +193,7 @@ public sealed class StreamReplicaTests
             await leader.Mesh(mesh).AskAsync(new VtepMesh.Command.Open("blue", new Vni(4_096), OverlayKind.Vxlan, 4_789), default);
         _store.LoseEvents(mesh);
         var settings = new ReplicaSettings(Node("a"), ++_incarnation, _location, ClusterEvents.Catalog, NullLogger.Instance);
-        var replicas = new ClusterReplicas(_store, new MemoryCheckpoints(), settings, _time, default);
+        var replicas = new ClusterReplicas(_store, new MemoryCheckpoints(), settings, new WorkQueues(_time), default);
         var replica = new StreamReplica<VtepMesh.State>(
             entity, mesh, replicas, new StreamPosition(1, StreamPosition.UnknownHlc), () => Task.FromResult<VtepMesh.State?>(null));
         replica.RequireFullCheck();
@@ -226,7 +226,7 @@ public sealed class StreamReplicaTests
         // Writes pause after a recent rebuild.
         await Task.Delay(TimeSpan.FromMinutes(1), _time);
         var settings = new ReplicaSettings(Node("leader"), ++_incarnation, _location, ClusterEvents.Catalog, NullLogger.Instance);
-        var store = new GuardedClusterStore(new ClusterReplicas(_store, new MemoryCheckpoints(), settings, _time, default));
+        var store = new GuardedClusterStore(new ClusterReplicas(_store, new MemoryCheckpoints(), settings, new WorkQueues(_time), default));
         await using var leader = ClusterActors.Start(store, _time, "leader", _rules, _incarnation);
         Assert.IsType<AskResult.Replied>(await leader.PodCidr.AskAsync(command, default));
         // The snapshot follows the reply.
@@ -249,7 +249,7 @@ public sealed class StreamReplicaTests
         {
             ReadKubernetesClusterAsync = _ => Task.FromResult(_kubernetes),
         };
-        var replica = new StreamReplica<PodCidr.State>(new PodCidr(), Id, new(_store, _disks[node], settings, _time, default), StreamPosition.Start,
+        var replica = new StreamReplica<PodCidr.State>(new PodCidr(), Id, new(_store, _disks[node], settings, new(_time), default), StreamPosition.Start,
             () => Task.FromResult<PodCidr.State?>(null));
         StreamRebuilt? rebuilt = null;
         await TaskGroup.RunAsync(term => [replica.RunAsync(term), FollowAsync()], default);

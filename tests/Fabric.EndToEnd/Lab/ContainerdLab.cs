@@ -1,3 +1,4 @@
+using Fabric.Actors;
 using Fabric.Agent.Base;
 using Fabric.Agent.Options;
 using Fabric.Lab;
@@ -22,8 +23,8 @@ public sealed class ContainerdLab() : EndToEndLab(2)
     public static async Task InstallAsync(EndToEndNode node)
     {
         var wanted = new CniInstallation(Shipped.Plugin, BinDirOf(node), ConfDirOf(node), "10-fabric.conflist", HasCompatibilityNames: false);
-        var installer = new CniInstaller(wanted, new InstalledFiles(node.Ovs.Folder), node.CniSocket, () => Readiness.Ready, TimeProvider.System,
-            NullLogger<CniInstaller>.Instance);
+        var installer = new CniInstaller(wanted, new InstalledFiles(node.Ovs.Folder), node.CniSocket, () => Readiness.Ready,
+            new WorkQueues(TimeProvider.System), NullLogger<CniInstaller>.Instance);
         await installer.ReconcileAsync(isReady: true);
         Assert.Null(installer.Fault);
     }

@@ -88,11 +88,12 @@ public sealed class MeshFollowerTests
         await mesh.AskAsync(new VtepMesh.Command.Open(VtepMesh.DefaultNetwork, new Vni(1), OverlayKind.Vxlan, 4789), default);
         await SyncAsync(mesh, Enumerable.Range(1, existingPeers));
         var follower = new MeshFollower(node, host, fold);
+        var queues = new WorkQueues(time);
         var replicas = new ClusterReplicas(store, new MemoryCheckpoints(),
-            new ReplicaSettings(new NodeRef(node.Options.NodeName, node.NodeUid), 1, "memory", node.Streams.Catalog, NullLogger.Instance), time, default);
+            new ReplicaSettings(new NodeRef(node.Options.NodeName, node.NodeUid), 1, "memory", node.Streams.Catalog, NullLogger.Instance), queues, default);
         var context = new FollowContext(
             store, replicas, node.Streams.Catalog, fold, new ClusterEventCopies(host, fold, loggers.CreateLogger<ClusterEventCopies>()),
-            new StoreConnectivity(time, loggers.CreateLogger<StoreConnectivity>()), time, loggers.CreateLogger<StreamFollower>());
+            new StoreConnectivity(time, loggers.CreateLogger<StoreConnectivity>()), queues, loggers.CreateLogger<StreamFollower>());
         using var ending = new CancellationTokenSource();
         Task[] work = [fold.RunAsync(ending.Token), follower.RunAsync(context, ending.Token)];
         await act(host, mesh, time);

@@ -146,7 +146,7 @@ public sealed class UnderlayTests
         {
             await using var loop = new EventLoop("fab-t loop", _ => { });
             var watch = await loop.RunAsync(() => Task.FromResult(
-                new UnderlayWatch(options, node, TimeProvider.System, NullLogger<UnderlayWatch>.Instance)));
+                new UnderlayWatch(options, node, new WorkQueues(TimeProvider.System), NullLogger<UnderlayWatch>.Instance)));
             return In(machine, () => watch.Check([], addresses));
         }
     }

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Fabric.Actors;
 using Fabric.Agent.Base;
 using Fabric.Agent.Options;
 using Fabric.Lab;
@@ -27,7 +28,7 @@ public sealed class CniInstallerTests : IDisposable
     public async Task The_binary_is_installed_at_once_and_the_configuration_when_ADD_can_be_served()
     {
         var installer = Installer();
-        Assert.Equal(TimeSpan.FromSeconds(1), await installer.ReconcileAsync(_readiness.IsReady));
+        Assert.Equal(WorkResult.RequeueAfter(TimeSpan.FromSeconds(1)), await installer.ReconcileAsync(_readiness.IsReady));
         Assert.Equal("version 1", File.ReadAllText(At("bin", "fabric-cni")));
         Assert.Equal("-rwxr-xr-x", ModeOf(At("bin", "fabric-cni")));
         Assert.Empty(Directory.GetFiles(At("conf")));
@@ -69,7 +70,7 @@ public sealed class CniInstallerTests : IDisposable
         Directory.Delete(At("bin"));
         _readiness = Readiness.Ready;
         var installer = Installer();
-        Assert.Equal(TimeSpan.FromSeconds(10), await installer.ReconcileAsync(_readiness.IsReady));
+        Assert.NotNull((await installer.ReconcileAsync(_readiness.IsReady)).Failure);
         Assert.Contains(At("bin"), installer.Fault, StringComparison.Ordinal);
         Assert.Empty(Directory.GetFiles(At("conf")));
         Directory.CreateDirectory(At("bin"));
@@ -209,7 +210,7 @@ public sealed class CniInstallerTests : IDisposable
         var written = File.ReadAllText(At("conf", "10-fabric.conflist"));
         var running = Installer();
         for (var i = 0; i < 3; i++)
-            Assert.Equal(TimeSpan.FromMinutes(1), await running.ReconcileAsync(isReady: true));
+            Assert.Equal(WorkResult.RequeueAfter(TimeSpan.FromMinutes(1)), await running.ReconcileAsync(isReady: true));
         Assert.Equal(written, File.ReadAllText(At("conf", "10-fabric.conflist")));
 
         Plugin("portmap", """echo '{"cniVersion":"1.0.0","supportedVersions":["0.4.0","1.0.0"]}'""");
@@ -273,7 +274,7 @@ public sealed class CniInstallerTests : IDisposable
         var whole = File.ReadAllText(At("conf", "10-fabric.conflist"));
         var installer = Installer();
         File.WriteAllText(At("conf", "10-fabric.conflist"), half);
-        Assert.Equal(TimeSpan.FromSeconds(10), await installer.ReconcileAsync(isReady: true));
+        Assert.NotNull((await installer.ReconcileAsync(isReady: true)).Failure);
         Assert.Contains("is not a network configuration list", installer.Fault, StringComparison.Ordinal);
         Assert.Equal(half, File.ReadAllText(At("conf", "10-fabric.conflist")));
         await installer.ReconcileAsync(isReady: true);
@@ -338,7 +339,7 @@ public sealed class CniInstallerTests : IDisposable
 
     private CniInstaller Installer(bool names = false, ILogger<CniInstaller>? log = null, string socket = "/run/x.sock") => new(
         new CniInstallation(At("fabric-cni"), At("bin"), At("conf"), "10-fabric.conflist", names), new InstalledFiles(At("state")),
-        socket, () => _readiness, TimeProvider.System, log ?? NullLogger<CniInstaller>.Instance);
+        socket, () => _readiness, new WorkQueues(TimeProvider.System), log ?? NullLogger<CniInstaller>.Instance);
 
     private JsonNode Written() => JsonNode.Parse(File.ReadAllText(At("conf", "10-fabric.conflist")))!;
 

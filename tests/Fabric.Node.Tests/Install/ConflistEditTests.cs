@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Fabric.Actors;
 using Fabric.Agent.Base;
 using Fabric.Agent.Options;
 using Fabric.Node.Install;
@@ -83,7 +84,7 @@ public sealed class ConflistEditTests : IDisposable
     private async Task StepAsync(string socket = "/run/x.sock")
     {
         var installer = new CniInstaller(new CniInstallation("/unused", null, _folder.FullName, "10-fabric.conflist", false),
-            new InstalledFiles(_folder.FullName), socket, () => Readiness.Ready, TimeProvider.System, new ListLogger<CniInstaller>(_said));
+            new InstalledFiles(_folder.FullName), socket, () => Readiness.Ready, new WorkQueues(TimeProvider.System), new ListLogger<CniInstaller>(_said));
         await installer.ReconcileAsync(isReady: true);
         await installer.ReconcileAsync(isReady: true);
     }

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Fabric.Actors;
 using Fabric.Agent.Base;
 using Fabric.Agent.Kubernetes;
 using Fabric.Cluster;
@@ -19,7 +20,7 @@ public sealed class NodeNetworkReporterTests
         await api.MakeNodeAsync("node-a");
         var node = SampleOptions.Parameters("node-a");
         var own = new OwnNode(api.Api, node.Options.NodeName, time, api.Log<OwnNode>());
-        var reporter = new NodeNetworkReporter(api.Api, own, node, () => NodeNetworkReportTests.Facts(), time, api.Log<NodeNetworkReporter>());
+        var reporter = new NodeNetworkReporter(api.Api, own, node, () => NodeNetworkReportTests.Facts(), new WorkQueues(time), api.Log<NodeNetworkReporter>());
         using var ending = new CancellationTokenSource();
         Task[] work = [own.RunAsync(ending.Token), reporter.RunAsync(ending.Token)];
         await Task.Delay(TimeSpan.FromMinutes(1), time);
@@ -45,7 +46,7 @@ public sealed class NodeNetworkReporterTests
         api.DeclinedKind = "nodenetworks";
         var node = SampleOptions.Parameters("node-a");
         var own = new OwnNode(api.Api, node.Options.NodeName, time, api.Log<OwnNode>());
-        var reporter = new NodeNetworkReporter(api.Api, own, node, () => NodeNetworkReportTests.Facts(), time, api.Log<NodeNetworkReporter>());
+        var reporter = new NodeNetworkReporter(api.Api, own, node, () => NodeNetworkReportTests.Facts(), new WorkQueues(time), api.Log<NodeNetworkReporter>());
         using var ending = new CancellationTokenSource();
         Task[] work = [own.RunAsync(ending.Token), reporter.RunAsync(ending.Token)];
         while (await StatusAsync() is null)
@@ -66,7 +67,7 @@ public sealed class NodeNetworkReporterTests
         await api.MakeNodeAsync("node-a");
         var (node, readiness) = (SampleOptions.Parameters("node-a"), new Readiness(50, "starting"));
         var own = new OwnNode(api.Api, node.Options.NodeName, time, api.Log<OwnNode>());
-        var reporter = new NodeNetworkReporter(api.Api, own, node, () => NodeNetworkReportTests.Facts() with { Readiness = readiness }, time,
+        var reporter = new NodeNetworkReporter(api.Api, own, node, () => NodeNetworkReportTests.Facts() with { Readiness = readiness }, new WorkQueues(time),
             api.Log<NodeNetworkReporter>());
         using var ending = new CancellationTokenSource();
         Task[] work = [own.RunAsync(ending.Token), reporter.RunAsync(ending.Token)];
@@ -100,8 +101,8 @@ public sealed class NodeNetworkReporterTests
         var node = SampleOptions.Parameters("node-a");
         var own = new OwnNode(api.Api, node.Options.NodeName, time, api.Log<OwnNode>());
         var reporter = new NodeNetworkReporter(
-            api.Api, own, node, () => NodeNetworkReportTests.Facts() with { At = time.GetUtcNow() }, time, api.Log<NodeNetworkReporter>());
-        var holder = new KubernetesNodeObjects(api.Api, time, api.Log<KubernetesNodeObjects>());
+            api.Api, own, node, () => NodeNetworkReportTests.Facts() with { At = time.GetUtcNow() }, new WorkQueues(time), api.Log<NodeNetworkReporter>());
+        var holder = new KubernetesNodeObjects(api.Api, new WorkQueues(time), api.Log<KubernetesNodeObjects>());
         using var ending = new CancellationTokenSource();
         Task[] work = [own.RunAsync(ending.Token), reporter.RunAsync(ending.Token), holder.RunAsync(ending.Token)];
         await UntilAsync("True");

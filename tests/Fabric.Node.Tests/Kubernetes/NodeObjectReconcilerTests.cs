@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text;
+using Fabric.Actors;
 using Fabric.Agent.Base;
 using Fabric.Agent.Kubernetes;
 using Fabric.Cluster.Tests;
@@ -93,7 +94,8 @@ public sealed class NodeObjectReconcilerTests
     {
         var api = new ObservedApi(time);
         var own = new OwnNode(api.Api, new NodeName(Name), time, api.Log<OwnNode>());
-        var keeper = new NodeObjectReconciler(api.Api, own, new NodeName(Name), Taint, () => _readiness, () => _outage, time, api.Log<NodeObjectReconciler>());
+        var keeper = new NodeObjectReconciler(
+            api.Api, own, new NodeName(Name), Taint, () => _readiness, () => _outage, new WorkQueues(time), api.Log<NodeObjectReconciler>());
         using var end = new CancellationTokenSource();
         var work = Task.WhenAll(own.RunAsync(end.Token), keeper.RunAsync(end.Token));
         await act(api, time);

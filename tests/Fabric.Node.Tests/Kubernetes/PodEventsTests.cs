@@ -1,3 +1,4 @@
+using Fabric.Actors;
 using Fabric.Agent.CniServer;
 using Fabric.Agent.Kubernetes;
 using Fabric.Cluster.Tests;
@@ -166,7 +167,7 @@ public sealed class PodEventsTests
     private static async Task RunAsync(ObservedApi api, SimulatedTime time, Func<PodEvents, Task> test)
     {
         using var ending = new CancellationTokenSource();
-        var events = new PodEvents(api.Api, new NodeName("node-a"), time, api.Log<PodEvents>(), api.Metrics);
+        var events = new PodEvents(api.Api, new NodeName("node-a"), new WorkQueues(time), api.Log<PodEvents>(), api.Metrics);
         var work = events.RunAsync(ending.Token);
         await test(events);
         ending.Cancel();

@@ -30,14 +30,14 @@ public sealed class RealKubernetesTests
     private static async Task TellAsync(LabKubernetes server, IKubernetesApi client)
     {
         var observed = new ObservedApi(TimeProvider.System);
-        var events = new PodEvents(client, new NodeName("node-a"), TimeProvider.System, observed.Log<PodEvents>(), null);
+        var events = new PodEvents(client, new NodeName("node-a"), new WorkQueues(TimeProvider.System), observed.Log<PodEvents>(), null);
         using var ending = new CancellationTokenSource();
         var work = events.RunAsync(ending.Token);
         events.Answered(new PodCall(true, new PodRef("default", "a-1", "uid-1"), "c1", 109, "no such address", new CorrelationId("c0ffee")));
         await UntilAsync(server, ["get", "events", "-n", "default"],
             "no such address; kubectl fabric --node node-a events --correlation c0ffee shows the details (node node-a)");
         // Another agent: what it counts is a patch of the object that is there.
-        var later = new PodEvents(client, new NodeName("node-a"), TimeProvider.System, observed.Log<PodEvents>(), null);
+        var later = new PodEvents(client, new NodeName("node-a"), new WorkQueues(TimeProvider.System), observed.Log<PodEvents>(), null);
         var laterWork = later.RunAsync(ending.Token);
         later.Answered(new PodCall(true, new PodRef("default", "a-1", "uid-1"), "c2", 109, "still none", new CorrelationId("c0ffef")));
         await UntilAsync(server, ["get", "events", "-n", "default", "-o", "jsonpath={.items[*].count} {.items[*].message}"], "2 still none");

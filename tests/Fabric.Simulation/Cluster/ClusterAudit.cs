@@ -14,7 +14,14 @@ internal static class ClusterAudit
 
     /// <summary>Why the cluster is not yet what it should be, or null. The cheap looks come first.</summary>
     public static string? WhyNotInStep(SimulatedCluster cluster) =>
-        WhyNotUp(cluster) ?? WhyNoMesh(cluster) ?? WhyNoTunnels(cluster) ?? WhyNotFinal(cluster);
+        WhyNotUp(cluster) ?? WhyNoMesh(cluster) ?? WhyNoTunnels(cluster) ?? WhyNotFinal(cluster) ?? WhyLagging(cluster);
+
+    /// <summary>Why a node still counts changes as not applied, or null. It would report a lag if that lasted.</summary>
+    private static string? WhyLagging(SimulatedCluster cluster) => (
+        from machine in cluster.Present
+        from queue in machine.Agent.Core!.ReadStatus().Queues
+        where queue is { Applies: not null, Depth: > 0 }
+        select $"{machine.Spec.Name} has not applied its {queue.Applies}: {queue.Failure}").FirstOrDefault();
 
     /// <summary>Why the upgrade is not final in the cluster and in every journal, although nothing delays it any more, or null.</summary>
     private static string? WhyNotFinal(SimulatedCluster cluster) => cluster.Shape.FinalizeAfter is null ? null

@@ -117,6 +117,43 @@ public sealed class WorkQueueTests : ILogger
         NodeLag? Lag() => NodeLag.Of(Queues.GetStatus(), _loop.Time.GetUtcNow());
     }
 
+    [Fact]
+    public void A_pause_merges_the_requests_that_follow_a_pass()
+    {
+        var queue = Start(_ => WorkResult.Done with { Pause = TimeSpan.FromSeconds(2) });
+
+        foreach (var wait in (double[])[0.5, 0.5, 10, 1])
+            Do(() => queue.Add("a"), wait);
+
+        Assert.Equal([0, 2, 11], StartsOf("a"));
+    }
+
+    [Fact]
+    public void A_flush_waits_for_a_pass_that_starts_after_it_and_skips_the_pause()
+    {
+        var queue = Queues.Create(new WorkQueueOptions("test"));
+        var flushedAt = new List<double>();
+        Do(() => _ = FlushAsync(), thenSeconds: 0);
+        Do(() => _ = queue.RunAsync(async token =>
+        {
+            _started.Add(("pass", Seconds(_loop.Now)));
+            await Task.Delay(TimeSpan.FromSeconds(1), _loop.Time, token);
+            return WorkResult.Done with { Pause = TimeSpan.FromMinutes(1) };
+        }, CancellationToken.None), thenSeconds: 0.5);
+
+        Do(() => _ = FlushAsync(), thenSeconds: 4.5);
+        Do(() => _ = FlushAsync(), thenSeconds: 5);
+
+        Assert.Equal([0, 1, 5], StartsOf("pass"));
+        Assert.Equal([0, 2, 6], flushedAt);
+
+        async Task FlushAsync()
+        {
+            await queue.FlushAsync();
+            flushedAt.Add(Seconds(_loop.Now));
+        }
+    }
+
     void ILogger.Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
         _warnings.Add(formatter(state, exception));
 

@@ -1,4 +1,4 @@
-using Fabric.Agent.Base;
+using Fabric.Actors;
 using Fabric.Kubernetes;
 using Microsoft.Extensions.Logging;
 
@@ -6,37 +6,37 @@ namespace Fabric.Archive.Agent;
 
 /// <summary>On the leader, deletes the history server's APIService if it stays unavailable. The server registers it again when it is back.</summary>
 /// <remarks>Kubernetes deletes no namespace while any APIService is unavailable, and a server whose node has died can't withdraw its own.</remarks>
-internal sealed class ApiServiceGuard(Func<bool> isLeader, IKubernetesApi api, TimeProvider time, ILogger<ApiServiceGuard> log) : IAgentPart
+internal sealed class ApiServiceGuard(IKubernetesApi api, WorkQueues queues, ILogger<ApiServiceGuard> log)
 {
     /// <summary>The number of failed checks before the deletion. It gives a new server time to become ready.</summary>
     private const int MaxFailedChecks = 3;
 
     private static readonly TimeSpan s_interval = TimeSpan.FromSeconds(10);
 
-    private int _failedChecks;
-    private string? _fault;
-
-    public async Task RunAsync(CancellationToken cancellationToken)
+    private readonly WorkQueue _queue = queues.Create(new WorkQueueOptions("api-service")
     {
-        while (true)
+        Problem = "the history server's APIService can't be checked, and may block the deletion of namespaces", MinBackoff = s_interval,
+    }, log);
+
+    private int _failedChecks;
+
+    public Task RunAsync(CancellationToken cancellationToken) => _queue.RunAsync(async token =>
+    {
+        try
         {
-            await Task.Delay(s_interval, time, cancellationToken);
-            try
-            {
-                await CheckAsync(cancellationToken);
-            }
-            catch (KubernetesException e)
-            {
-                if (!e.IsTransient && _fault != e.Message)
-                    log.LogWarning("the history server's APIService can't be checked, and may block the deletion of namespaces: {Reason}", e.Message);
-                _fault = e.Message;
-            }
+            await CheckAsync(token);
+            return WorkResult.RequeueAfter(s_interval);
         }
-    }
+        catch (KubernetesException e)
+        {
+            // An outage of the API server is reported elsewhere.
+            return e.IsTransient ? WorkResult.RequeueAfter(s_interval) : e.ToWorkResult();
+        }
+    }, cancellationToken);
 
     private async Task CheckAsync(CancellationToken cancellationToken)
     {
-        var service = isLeader() ? await ApiServiceObject.FindAsync(api, cancellationToken) : null;
+        var service = await ApiServiceObject.FindAsync(api, cancellationToken);
         _failedChecks = service is { Available.Status: "False" } ? _failedChecks + 1 : 0;
         if (_failedChecks < MaxFailedChecks)
             return;

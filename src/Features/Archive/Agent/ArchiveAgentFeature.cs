@@ -33,6 +33,6 @@ public sealed class ArchiveAgentFeature : AgentFeature
             services.AddPart(s => s.Create<QueryListener>(options.NodeName)).AddSingleton<IReadOnlyListener>(s => s.GetRequiredService<QueryListener>());
         // Also without queries, because the APIService is left over when they are turned off.
         if (archive.QueryAddress is not null || archive.Service is not null)
-            services.AddPart(s => s.Create<ApiServiceGuard>(() => s.GetRequiredService<ClusterLink>().Read().IsLeader));
+            services.AddLeaderTask((s, token) => s.Create<ApiServiceGuard>().RunAsync(token));
     }
 }

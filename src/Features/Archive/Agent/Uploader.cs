@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Fabric.Actors;
 using Fabric.Agent.Base;
 using Fabric.Agent.Endpoints;
 using Fabric.Entities;
@@ -14,8 +15,8 @@ namespace Fabric.Archive.Agent;
 /// uploads run on the thread pool.
 /// </remarks>
 /// <param name="traffic">Null if flow records are off.</param>
-internal sealed class Uploader(ArchiveOptions options, ServerConnection server, StateDirectory directory, Func<NodeState> state, TimeProvider time,
-    ILogger<Uploader> log, Func<double> jitter, ITrafficFile? traffic = null) : IAgentPart, IStatusSource, IMetricSource
+internal sealed class Uploader(ArchiveOptions options, ServerConnection server, StateDirectory directory, Func<NodeState> state, WorkQueues queues,
+    ILogger<Uploader> log, ITrafficFile? traffic = null) : IAgentPart, IStatusSource, IMetricSource
 {
     /// <summary>While catching up, the uploader pauses for this multiple of the time that it took to read a segment.</summary>
     private const int PauseFactor = 4;
@@ -26,25 +27,26 @@ internal sealed class Uploader(ArchiveOptions options, ServerConnection server, 
     private static readonly TimeSpan s_stopTimeout = TimeSpan.FromSeconds(2);
 
     private readonly SemaphoreSlim _uploadLock = new(1);
-    private readonly Backoff _backoff = new(TimeSpan.FromSeconds(1), options.Interval);
-    private readonly DateTimeOffset _started = time.GetUtcNow();
+    private readonly WorkQueue _queue = queues.Create(new WorkQueueOptions("history-upload") { MaxBackoff = options.Interval });
+    private readonly TimeProvider _time = queues.Time;
+    private readonly DateTimeOffset _started = queues.Time.GetUtcNow();
     private NodeExporter? _export;
     private DateTimeOffset? _archivedUntil;
     private string? _fault;
     private ServerCondition? _serverCondition;
     private long _sentBytes;
 
-    private TimeSpan Lag => time.GetUtcNow() - (_archivedUntil ?? _started);
+    private TimeSpan Lag => _time.GetUtcNow() - (_archivedUntil ?? _started);
 
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         try
         {
-            while (true)
+            await _queue.RunAsync(async token =>
             {
-                await UploadAsync(cancellationToken);
-                await Task.Delay(_fault is null ? options.Interval : _backoff.Next() * (1 + jitter()), time, cancellationToken);
-            }
+                await UploadAsync(token);
+                return _fault is null ? WorkResult.RequeueAfter(options.Interval) : WorkResult.FailedIf(_fault);
+            }, cancellationToken);
         }
         finally
         {
@@ -77,7 +79,7 @@ internal sealed class Uploader(ArchiveOptions options, ServerConnection server, 
 
     private async Task UploadWithTimeoutAsync(TimeSpan timeout)
     {
-        using var deadline = new CancellationTokenSource(timeout, time);
+        using var deadline = new CancellationTokenSource(timeout, _time);
         try
         {
             await UploadAsync(deadline.Token);
@@ -97,7 +99,6 @@ internal sealed class Uploader(ArchiveOptions options, ServerConnection server, 
             if (_fault is not null)
                 log.LogInformation("uploads to the history server have resumed");
             _fault = null;
-            _backoff.Reset();
         }
         catch (Exception e) when (e is not OperationCanceledException || !cancellationToken.IsCancellationRequested)
         {
@@ -120,16 +121,16 @@ internal sealed class Uploader(ArchiveOptions options, ServerConnection server, 
         var export = _export ?? await ResumeAsync(agent.Node, cancellationToken);
         _export = null;
         await (traffic?.StoreAsync(cancellationToken) ?? Task.CompletedTask);
-        var (now, identity) = (time.GetUtcNow(), new NodeIdentity(agent.NodeUid, LocalNodeAddresses.Of(current.Bridge.Configured), current.PodCidrs));
-        while (time.GetTimestamp() is var startedAt
+        var (now, identity) = (_time.GetUtcNow(), new NodeIdentity(agent.NodeUid, LocalNodeAddresses.Of(current.Bridge.Configured), current.PodCidrs));
+        while (_time.GetTimestamp() is var startedAt
             && await Task.Run(() => export.ReadNextAsync(identity, now, cancellationToken), cancellationToken) is { } segment)
         {
-            var elapsed = time.GetElapsedTime(startedAt);
+            var elapsed = _time.GetElapsedTime(startedAt);
             var receipt = await Task.Run(() => server.SendAsync(ArchiveRoutes.Segment, segment.Bytes, cancellationToken), cancellationToken);
             _serverCondition = ServerCondition.Parse(receipt);
             (_archivedUntil, _sentBytes) = (segment.Id.To, _sentBytes + segment.Bytes.Length);
             if (now - segment.Id.To > options.Interval + s_gracePeriod)
-                await Task.Delay(elapsed * PauseFactor, time, cancellationToken);
+                await Task.Delay(elapsed * PauseFactor, _time, cancellationToken);
         }
         _export = export;
     }

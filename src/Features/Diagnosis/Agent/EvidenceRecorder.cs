@@ -10,17 +10,18 @@ using Microsoft.Extensions.Logging;
 namespace Fabric.Diagnosis.Agent;
 
 /// <summary>Journals evidence for <c>fabric why</c> (faults, errors, changes, listeners, Pods, Services) in batches. Lives on the event loop.</summary>
-internal sealed class EvidenceRecorder(Func<CancellationToken, Task<FeatureJournalWriter>> open, StateDirectory directory, TimeProvider time,
+internal sealed class EvidenceRecorder(Func<CancellationToken, Task<FeatureJournalWriter>> open, StateDirectory directory, WorkQueues queues,
     ILogger<EvidenceRecorder> log)
     : IAgentPart, IStatusSource, IFaultLog, INetworkErrorListener
 {
     /// <summary>The queue limit while the journal can't be written. Further observations are dropped.</summary>
     private const int MaxPending = 4096;
 
-    private static readonly TimeSpan s_batchInterval = TimeSpan.FromSeconds(1), s_retryDelay = TimeSpan.FromSeconds(10);
+    private const string Problem = "evidence for fabric why can't be journalled";
 
-    private readonly AsyncSignal _wake = new();
-    private readonly SemaphoreSlim _lock = new(1);
+    private static readonly TimeSpan s_batchInterval = TimeSpan.FromSeconds(1);
+
+    private readonly WorkQueue _queue = queues.Create(new WorkQueueOptions("evidence") { Problem = Problem, MaxBackoff = TimeSpan.FromSeconds(10) }, log);
     private readonly Dictionary<string, NodeFault> _activeFaults = [];
     private readonly List<NodeFault> _faults = [];
     private readonly List<ObjectChange> _changes = [];
@@ -30,7 +31,7 @@ internal sealed class EvidenceRecorder(Func<CancellationToken, Task<FeatureJourn
     private readonly List<LagRecord> _lags = [];
     private FeatureJournalWriter? _journal;
     private string? _error;
-    private bool _isDirty, _isClosed;
+    private bool _isDirty;
 
     /// <summary>Gives the events that bring the recorded Services up to date. Each is enumerated only after the one before was written.</summary>
     public Func<EvidenceState, IEnumerable<EvidenceRecorded>>? ServiceChanges { get; set; }
@@ -42,7 +43,7 @@ internal sealed class EvidenceRecorder(Func<CancellationToken, Task<FeatureJourn
 
     public IReadOnlyCollection<NodeFault> Active => _activeFaults.Values;
 
-    public AgentStatus AddTo(AgentStatus status) => status.WithConditions(_error is null ? null : $"evidence for fabric why can't be journalled: {_error}");
+    public AgentStatus AddTo(AgentStatus status) => status.WithConditions(_error is null ? null : $"{Problem}: {_error}");
 
     public void Add(ObjectChange change) => Enqueue(_changes, change);
 
@@ -63,7 +64,7 @@ internal sealed class EvidenceRecorder(Func<CancellationToken, Task<FeatureJourn
         if (_activeFaults.GetValueOrDefault(key)?.Kind == fault?.Kind)
             return;
         if (_activeFaults.Remove(key, out var ended))
-            _faults.Add(ended with { To = fault?.From ?? time.GetUtcNow() });
+            _faults.Add(ended with { To = fault?.From ?? queues.Time.GetUtcNow() });
         if (fault is not null && _faults.Count < MaxPending)
             _faults.Add(_activeFaults[key] = fault);
         ScheduleWrite();
@@ -72,7 +73,7 @@ internal sealed class EvidenceRecorder(Func<CancellationToken, Task<FeatureJourn
     public void ScheduleWrite()
     {
         _isDirty = true;
-        _wake.Set();
+        _queue.Add();
     }
 
     public async Task RunAsync(CancellationToken cancellationToken)
@@ -82,40 +83,26 @@ internal sealed class EvidenceRecorder(Func<CancellationToken, Task<FeatureJourn
             ScheduleWrite();
         try
         {
-            while (true)
-            {
-                await _wake.WaitAsync(cancellationToken);
-                await FlushAsync();
-                await Task.Delay(_error is null ? s_batchInterval : s_retryDelay, time, cancellationToken);
-            }
+            await _queue.RunAsync(_ => WriteAsync(), cancellationToken);
         }
         finally
         {
-            _isDirty &= _error is null && _journal is not null;
-            await FlushAsync();
-            _isClosed = true;
+            if (_error is null && _journal is not null)
+                await WriteAsync();
             await (_journal?.DisposeAsync() ?? default);
         }
     }
 
-    public async Task FlushAsync()
+    public Task FlushAsync() => _queue.FlushAsync();
+
+    private async ValueTask<WorkResult> WriteAsync()
     {
-        await _lock.WaitAsync();
-        try
-        {
-            if (!_isDirty || _isClosed)
-                return;
-            _isDirty = false;
-            var error = await OpenAsync() ?? await _journal!.WriteAsync(recorded => PendingEvents((EvidenceState)recorded), CancellationToken.None);
-            if (error is not null && _error is null)
-                log.LogWarning("evidence for fabric why can't be journalled: {Reason}", error);
-            if ((_error = error) is not null)
-                ScheduleWrite();
-        }
-        finally
-        {
-            _lock.Release();
-        }
+        if (!_isDirty)
+            return WorkResult.Done;
+        _isDirty = false;
+        _error = await OpenAsync() ?? await _journal!.WriteAsync(recorded => PendingEvents((EvidenceState)recorded), CancellationToken.None);
+        _isDirty |= _error is not null;
+        return WorkResult.FailedIf(_error) with { Pause = s_batchInterval };
     }
 
     private void Enqueue<T>(List<T> pending, T observation)
@@ -160,7 +147,7 @@ internal sealed class EvidenceRecorder(Func<CancellationToken, Task<FeatureJourn
         }
         // If this agent lags too, that is recorded anew.
         if (((EvidenceState)_journal.State).Lag is { } previous)
-            _lags.Insert(0, previous with { To = _lags.FirstOrDefault()?.From ?? time.GetUtcNow() });
+            _lags.Insert(0, previous with { To = _lags.FirstOrDefault()?.From ?? queues.Time.GetUtcNow() });
         // The previous agent's faults stay active until they are checked again.
         foreach (var (key, fault) in ((EvidenceState)_journal.State).Faults)
         {

@@ -13,15 +13,14 @@ using Fabric.Policy;
 namespace Fabric.Diagnosis.Agent;
 
 /// <summary>Reads the listening ports of pods that have refused a connection, and those of the host. Lives on the event loop.</summary>
-internal sealed class ListenerScanner(Func<NodeState> state, EvidenceRecorder recorder, TimeProvider time) : IAgentPart, ITrafficListener
+internal sealed class ListenerScanner(Func<NodeState> state, EvidenceRecorder recorder, WorkQueues queues) : IAgentPart, ITrafficListener
 {
     private const int MaxPods = 16, MaxHostAddresses = 4, MaxListeners = 64;
 
     /// <summary>An unchanged result is recorded again after this time.</summary>
     private static readonly TimeSpan s_refreshInterval = TimeSpan.FromSeconds(45);
 
-    private readonly AsyncSignal _wake = new();
-    private readonly SemaphoreSlim _lock = new(1);
+    private readonly WorkQueue _queue = queues.Create(new WorkQueueOptions("listener-scans"));
     private readonly HashSet<TrafficEnd> _pending = [];
     private readonly List<ListenerScan> _recent = [];
 
@@ -30,38 +29,26 @@ internal sealed class ListenerScanner(Func<NodeState> state, EvidenceRecorder re
         _pending.UnionWith(records.Where(r => r is { Outcomes.Refused: not null, Flow: { Protocol: PortRange.Tcp, Target.Kind: TrafficEndKind.Pod } }
             && r.Flow.Target.Node == r.Node).Select(r => r.Flow.Target));
         if (_pending.Count > 0)
-            _wake.Set();
+            _queue.Add();
     }
 
-    public async Task RunAsync(CancellationToken cancellationToken)
-    {
-        while (true)
-        {
-            await _wake.WaitAsync(cancellationToken);
-            await FlushAsync();
-        }
-    }
+    public Task RunAsync(CancellationToken cancellationToken) => _queue.RunAsync(_ => ScanPendingAsync(), cancellationToken);
 
-    public async Task FlushAsync()
+    public Task FlushAsync() => _queue.FlushAsync();
+
+    private async ValueTask<WorkResult> ScanPendingAsync()
     {
-        await _lock.WaitAsync();
-        try
-        {
-            _recent.RemoveAll(scan => (time.GetUtcNow() - scan.At).Duration() > s_refreshInterval);
-            var pods = _pending.OrderBy(pod => _recent.Exists(scan => scan.Pod == pod.Address)).Take(MaxPods).ToArray();
-            _pending.Clear();
-            foreach (var pod in pods)
-                await ScanAsync(pod);
-        }
-        finally
-        {
-            _lock.Release();
-        }
+        _recent.RemoveAll(scan => (queues.Time.GetUtcNow() - scan.At).Duration() > s_refreshInterval);
+        var pods = _pending.OrderBy(pod => _recent.Exists(scan => scan.Pod == pod.Address)).Take(MaxPods).ToArray();
+        _pending.Clear();
+        foreach (var pod in pods)
+            await ScanAsync(pod);
+        return WorkResult.Done;
     }
 
     /// <summary>Only other nodes record the connections that this host refuses them, so its ports are read for each query.</summary>
     public void AddHost() => _pending.UnionWith((state().Bridge.Configured is { } bridge ? bridge.Vteps.Union(bridge.NodeAddresses ?? []) : [])
-        .Where(address => !_recent.Exists(scan => scan.Pod == address && (time.GetUtcNow() - scan.At).Duration() < s_refreshInterval / 3))
+        .Where(address => !_recent.Exists(scan => scan.Pod == address && (queues.Time.GetUtcNow() - scan.At).Duration() < s_refreshInterval / 3))
         .Take(MaxHostAddresses).Select(address => new TrafficEnd(address, TrafficEndKind.Node)));
 
     private async Task ScanAsync(TrafficEnd pod)
@@ -70,7 +57,7 @@ internal sealed class ListenerScanner(Func<NodeState> state, EvidenceRecorder re
         if (port is null && pod.Kind == TrafficEndKind.Pod || await Task.Run(() => Read(port?.Request!.Sandbox, pod.Address)) is not { } listeners
             || _recent.FindLast(scan => scan.Pod == pod.Address)?.Listeners.SequenceEqual(listeners) == true)
             return;
-        _recent.Add(new ListenerScan(time.GetUtcNow(), pod.Address, listeners));
+        _recent.Add(new ListenerScan(queues.Time.GetUtcNow(), pod.Address, listeners));
         recorder.Add(_recent[^1]);
     }
 

@@ -11,15 +11,14 @@ using Fabric.Policy;
 namespace Fabric.Diagnosis.Agent;
 
 /// <summary>Reads the host's routes to the addresses outside the pod network that don't answer. Lives on the event loop.</summary>
-internal sealed class RouteScanner(EvidenceRecorder recorder, TimeProvider time) : IAgentPart, ITrafficListener
+internal sealed class RouteScanner(EvidenceRecorder recorder, WorkQueues queues) : IAgentPart, ITrafficListener
 {
     private const int MaxTargets = 8, MaxRecent = 256;
 
     /// <summary>An unchanged route is recorded again after this time.</summary>
     private static readonly TimeSpan s_refreshInterval = TimeSpan.FromMinutes(4);
 
-    private readonly AsyncSignal _wake = new();
-    private readonly SemaphoreSlim _lock = new(1);
+    private readonly WorkQueue _queue = queues.Create(new WorkQueueOptions("route-scans"));
     private readonly HashSet<IpAddress> _pending = [];
     private readonly List<RouteScan> _recent = [];
 
@@ -31,39 +30,27 @@ internal sealed class RouteScanner(EvidenceRecorder recorder, TimeProvider time)
                                && record.Flow.Source.Node == record.Node
                            select record.Flow.Target.Address);
         if (_pending.Count > 0)
-            _wake.Set();
+            _queue.Add();
     }
 
-    public async Task RunAsync(CancellationToken cancellationToken)
-    {
-        while (true)
-        {
-            await _wake.WaitAsync(cancellationToken);
-            await FlushAsync();
-        }
-    }
+    public Task RunAsync(CancellationToken cancellationToken) => _queue.RunAsync(_ => ScanPendingAsync(), cancellationToken);
 
-    public async Task FlushAsync()
+    public Task FlushAsync() => _queue.FlushAsync();
+
+    private async ValueTask<WorkResult> ScanPendingAsync()
     {
-        await _lock.WaitAsync();
-        try
+        var now = queues.Time.GetUtcNow();
+        _recent.RemoveAll(scan => (now - scan.At).Duration() > s_refreshInterval);
+        var targets = _pending.OrderBy(target => _recent.Exists(scan => scan.Target == target)).Take(MaxTargets).ToArray();
+        _pending.Clear();
+        foreach (var scan in targets.Length == 0 ? [] : await Task.Run(() => Read(targets, now)))
         {
-            var now = time.GetUtcNow();
-            _recent.RemoveAll(scan => (now - scan.At).Duration() > s_refreshInterval);
-            var targets = _pending.OrderBy(target => _recent.Exists(scan => scan.Target == target)).Take(MaxTargets).ToArray();
-            _pending.Clear();
-            foreach (var scan in targets.Length == 0 ? [] : await Task.Run(() => Read(targets, now)))
-            {
-                if (_recent.Count >= MaxRecent || _recent.FindLast(old => old.Target == scan.Target) is { } before && before with { At = now } == scan)
-                    continue;
-                _recent.Add(scan);
-                recorder.Add(scan);
-            }
+            if (_recent.Count >= MaxRecent || _recent.FindLast(old => old.Target == scan.Target) is { } before && before with { At = now } == scan)
+                continue;
+            _recent.Add(scan);
+            recorder.Add(scan);
         }
-        finally
-        {
-            _lock.Release();
-        }
+        return WorkResult.Done;
     }
 
     private static List<RouteScan> Read(IpAddress[] targets, DateTimeOffset now)

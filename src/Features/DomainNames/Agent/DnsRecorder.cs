@@ -9,7 +9,7 @@ namespace Fabric.DomainNames.Agent;
 /// <summary>Keeps the node's DNS answers as an immutable state, and writes their changes to the journal in batches. Lives on the event loop.</summary>
 /// <remarks>Changes are recorded after they take effect, so a slow or full disk never delays an answer.</remarks>
 /// <param name="open">Opens the journal of <see cref="DnsHistory"/>.</param>
-public sealed class DnsRecorder(Func<CancellationToken, Task<FeatureJournalWriter>> open, TimeProvider time, ILogger<DnsRecorder> log)
+public sealed class DnsRecorder(Func<CancellationToken, Task<FeatureJournalWriter>> open, WorkQueues queues, ILogger<DnsRecorder> log)
 {
     /// <summary>Limits the time for which one event blocks the event loop.</summary>
     private const int ChangesPerEvent = 256;
@@ -17,9 +17,7 @@ public sealed class DnsRecorder(Func<CancellationToken, Task<FeatureJournalWrite
     /// <summary>The first change is written at once, and further ones after this pause.</summary>
     private static readonly TimeSpan s_batchInterval = TimeSpan.FromMilliseconds(100);
 
-    private static readonly TimeSpan s_retryDelay = TimeSpan.FromSeconds(5);
-
-    private readonly AsyncSignal _wake = new();
+    private readonly WorkQueue _queue = queues.Create(new WorkQueueOptions("dns-journal") { MaxBackoff = TimeSpan.FromSeconds(4) });
     private FeatureJournalWriter? _journal;
     private OrderedDictionary<(AttachmentId Attachment, DnsAnswerKey Key), Change> _pending = [];
     private bool _isDirty;
@@ -54,15 +52,13 @@ public sealed class DnsRecorder(Func<CancellationToken, Task<FeatureJournalWrite
         ScheduleWrite();
     }
 
-    internal async Task RunAsync(CancellationToken cancellationToken)
+    internal Task RunAsync(CancellationToken cancellationToken) => _queue.RunAsync(async token =>
     {
-        while (true)
-        {
-            await _wake.WaitAsync(cancellationToken);
-            await WriteAsync(cancellationToken);
-            await Task.Delay(Fault is null ? s_batchInterval : s_retryDelay, time, cancellationToken);
-        }
-    }
+        if (!_isDirty)
+            return WorkResult.Done;
+        await WriteAsync(token);
+        return WorkResult.FailedIf(Fault) with { Pause = s_batchInterval };
+    }, cancellationToken);
 
     /// <summary>Writes the last changes, and closes the journal.</summary>
     internal async Task CloseAsync()
@@ -86,7 +82,7 @@ public sealed class DnsRecorder(Func<CancellationToken, Task<FeatureJournalWrite
     private void ScheduleWrite()
     {
         _isDirty = true;
-        _wake.Set();
+        _queue.Add();
     }
 
     private async Task WriteAsync(CancellationToken cancellationToken)

@@ -47,7 +47,7 @@ public sealed class DomainNamesAgentFeature : AgentFeature
 
     private static void AddInterception(IServiceCollection services, NodeOptions options) => services
         .AddPart(s => s.Create<TrustedResolvers>(options.Dns, (Func<IEnumerable<IpAddress>>)TrustedResolvers.ReadNodeLocalDnsAddresses))
-        .AddSingleton(s => new DnsRecorder(token => OpenJournalAsync(s, token), s.GetRequiredService<TimeProvider>(), s.GetLogger<DnsRecorder>()))
+        .AddSingleton(s => new DnsRecorder(token => OpenJournalAsync(s, token), s.GetRequiredService<WorkQueues>(), s.GetLogger<DnsRecorder>()))
         .AddSingleton(s => new AnswerLearner(options.Dns, s.GetRequiredService<DnsRecorder>(), s.GetRequiredService<TrustedResolvers>().Contains)
         {
             Failures = options.Dns.RecordsFailures ? s.GetRequiredService<LookupFailures>() : null,

@@ -16,22 +16,29 @@ namespace Fabric.Encryption.Agent;
 /// </summary>
 /// <remarks>Lives on the event loop.</remarks>
 internal sealed class EncryptionMtuReconciler(NodeParameters node, NodeProjection projection, IEntityHost host, ClusterLink cluster,
-    StreamFollower<ClusterKeys.State> published, PodMtuReconciler pods, TimeProvider time, ILogger<EncryptionMtuReconciler> log) : IAgentPart
+    StreamFollower<ClusterKeys.State> published, PodMtuReconciler pods, WorkQueues queues, ILogger<EncryptionMtuReconciler> log) : IAgentPart
 {
-    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1), WriteTimeout = TimeSpan.FromSeconds(10);
+    /// <summary>How long a change waits for the ADDs that are in progress.</summary>
+    private static readonly TimeSpan AddDelay = TimeSpan.FromSeconds(1);
 
-    private readonly AsyncSignal _wake = new();
+    private static readonly TimeSpan WriteTimeout = TimeSpan.FromSeconds(10);
+
+    private readonly WorkQueue _queue = queues.Create(
+        new WorkQueueOptions("encryption-mtu") { Problem = "the pods' MTU can't be changed; trying again", MaxBackoff = TimeSpan.FromSeconds(8) }, log);
+
+    /// <summary>The last change, until the pods have got it once more. An ADD that began before it gave its pod the previous MTU.</summary>
+    private (int From, int To)? _toRepeat;
 
     public Task RunAsync(CancellationToken cancellationToken)
     {
         projection.Changed += WakeIfPending;
-        return TaskGroup.RunAsync(token => [cluster.Changes.SubscribeAsync(WakeIfPending, token), ReconcileLoopAsync(token)], cancellationToken);
+        return TaskGroup.RunAsync(token => [cluster.Changes.SubscribeAsync(WakeIfPending, token), _queue.RunAsync(ReconcileAsync, token)], cancellationToken);
     }
 
     private void WakeIfPending()
     {
         if (PendingChange() is not null)
-            _wake.Set();
+            _queue.Add();
     }
 
     /// <summary>The bridge and the overhead to reserve, if that differs from its current reservation.</summary>
@@ -45,27 +52,27 @@ internal sealed class EncryptionMtuReconciler(NodeParameters node, NodeProjectio
         return bytes == bridge.ReservedBytes || isLeavingDirectRouting ? null : (bridge, bytes);
     }
 
-    private async Task ReconcileLoopAsync(CancellationToken cancellationToken)
+    private async ValueTask<WorkResult> ReconcileAsync(CancellationToken cancellationToken)
     {
-        string? lastFault = null;
-        while (true)
+        try
         {
-            if (PendingChange() is not var (bridge, bytes))
+            if (_toRepeat is var (from, to))
             {
-                await _wake.WaitAsync(cancellationToken);
-                continue;
+                // A failure of this step must not block the next change.
+                _toRepeat = null;
+                _toRepeat = await pods.ChangeAsync(from, to, IsTunneled, cancellationToken) ? null : (from, to);
             }
-            try
+            if (_toRepeat is null)
             {
+                if (PendingChange() is not var (bridge, bytes))
+                    return WorkResult.Done;
                 await ChangeAsync(bridge, bytes, cancellationToken);
             }
-            catch (KernelException e)
-            {
-                if (e.Message != lastFault)
-                    log.LogWarning("the pods' MTU can't be changed; trying again: {Reason}", e.Message);
-                lastFault = e.Message;
-            }
-            await Task.Delay(RetryInterval, time, cancellationToken);
+            return WorkResult.RequeueAfter(AddDelay) with { Pause = AddDelay };
+        }
+        catch (KernelException e)
+        {
+            return WorkResult.FailedIf(e.Message);
         }
     }
 
@@ -78,10 +85,7 @@ internal sealed class EncryptionMtuReconciler(NodeParameters node, NodeProjectio
             || await host.AskAsync(Bridge.Id(bridge.Bridge), new Bridge.Command.ReserveMtuBytes(bytes), context) is not AskResult.Replied)
             return;
         log.LogInformation("the pods' MTU is now {Mtu}, which {Overhead} WireGuard's overhead", to, bytes > 0 ? "allows for" : "no longer allows for");
-        // Change the pods once more: a CNI ADD that began before the bridge's change gave its pod the previous MTU.
-        do
-            await Task.Delay(RetryInterval, time, cancellationToken);
-        while (!await pods.ChangeAsync(from, to, IsTunneled, cancellationToken));
+        _toRepeat = (from, to);
     }
 
     /// <summary>Whether the interface's traffic may be tunneled.</summary>

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Fabric.Actors;
 using Fabric.Agent.Kubernetes;
 using Fabric.Kubernetes;
 using Fabric.Messages;
@@ -8,16 +9,21 @@ namespace Fabric.Policy.Agent;
 
 /// <summary>Reports errors in a policy as an Event, and for a ClusterNetworkPolicy also as a condition.</summary>
 /// <remarks>All agents find the same errors, so only the leader reports them. Lives on the event loop.</remarks>
-/// <param name="isLeader">Whether this agent reports the errors.</param>
-internal sealed class PolicyFaultReporter(IKubernetesApi api, NodeName node, Func<bool> isLeader, TimeProvider time, ILogger<PolicyFaultReporter> log)
+internal sealed class PolicyFaultReporter
 {
     public const string Reason = "FabricPolicyFault";
 
-    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(2);
-
     private readonly SortedDictionary<PolicyRef, PolicySummary> _policies = [];
-    private readonly Dictionary<PolicyRef, PolicySummary> _reported = [];
-    private readonly ApiWriteLoop _writes = new(PollInterval, time, log);
+    private readonly NodeName _node;
+    private readonly TimeProvider _time;
+    private readonly LeaderReports _reports;
+
+    /// <param name="isLeader">Whether this agent reports the errors.</param>
+    public PolicyFaultReporter(IKubernetesApi api, NodeName node, Func<bool> isLeader, WorkQueues queues, ILogger<PolicyFaultReporter> log)
+    {
+        (_node, _time) = (node, queues.Time);
+        _reports = new(api, isLeader, Plan, queues, "the errors of a policy could not be reported to the Kubernetes API; retrying", log);
+    }
 
     /// <summary>The current errors, sorted by policy.</summary>
     public ImmutableArray<PolicyFaultEntry> All { get; private set; } = [];
@@ -27,60 +33,43 @@ internal sealed class PolicyFaultReporter(IKubernetesApi api, NodeName node, Fun
     {
         var hadProblems = _policies.GetValueOrDefault(policy)?.Definition.Problems.Length > 0;
         _policies.Remove(policy);
-        if (summary is null)
-            _reported.Remove(policy);
         // A ClusterNetworkPolicy also gets a condition when it has no errors.
-        else if (summary.Definition.Problems.Length > 0 || policy.Kind == ClusterNetworkPolicyObject.Resource.Kind)
+        if (summary is not null && (summary.Definition.Problems.Length > 0 || policy.Kind == ClusterNetworkPolicyObject.Resource.Kind))
+        {
             _policies[policy] = summary;
-        else
-            _reported.Remove(policy);
+            _reports.Wake();
+        }
         if (hadProblems || summary?.Definition.Problems.Length > 0)
             All = [.. _policies.SelectMany(p => p.Value.Definition.Problems.Select(f => new PolicyFaultEntry(p.Key, f.Field, f.Value, f.Message)))];
     }
 
     /// <summary>Reports errors until cancelled.</summary>
-    public Task RunAsync(CancellationToken cancellationToken) =>
-        _writes.RunAsync(async () => !isLeader() || await TryReportAsync(cancellationToken), cancellationToken);
+    public Task RunAsync(CancellationToken cancellationToken) => _reports.RunAsync(cancellationToken);
 
-    private async Task<bool> TryReportAsync(CancellationToken cancellationToken)
+    // The errors are compared too, because a changed annotation does not increment the generation.
+    private IEnumerable<ObjectWrite> Plan() => _policies.Select(p => new ObjectWrite(p.Key.Kind, new ObjectKey(p.Key.Namespace, p.Key.Name), p.Value.Uid,
+        (p.Value.Generation, FormatProblems(p.Value.Definition)), (api, token) => ReportAsync(api, p.Key, p.Value, token)));
+
+    private async Task ReportAsync(IKubernetesApi api, PolicyRef policy, PolicySummary summary, CancellationToken cancellationToken)
     {
-        foreach (var (policy, summary) in _policies.Where(p => !IsReported(p.Key, p.Value)).ToList())
+        try
         {
-            try
-            {
-                if (summary.Definition.Problems.Length > 0)
-                    await WriteEventAsync(policy, summary, cancellationToken);
-                if (policy.Kind == ClusterNetworkPolicyObject.Resource.Kind)
-                    await WriteConditionAsync(policy, summary, cancellationToken);
-                _reported[policy] = summary;
-                _writes.Succeeded();
-            }
-            catch (KubernetesException e) when (e.Fault is ApiFault.NotFound or ApiFault.Invalid)
-            {
-                // The policy was deleted, or its CRD has no such status. The watch reports any further change.
-                _reported[policy] = summary;
-            }
-            catch (KubernetesException e)
-            {
-                _writes.Failed($"the errors of {policy} could not be reported to the Kubernetes API; retrying", e);
-                return false;
-            }
+            var involved = new InvolvedObject(ApiVersionOf(policy.Kind), policy.Kind, policy.Name, policy.Namespace, summary.Uid);
+            if (summary.Definition.Problems.Length > 0)
+                await WarningEvents.WriteAsync(api, _node, involved, Reason, FormatProblems(summary.Definition), _time.GetUtcNow(), cancellationToken);
+            if (policy.Kind == ClusterNetworkPolicyObject.Resource.Kind)
+                await WriteConditionAsync(api, policy, summary, cancellationToken);
         }
-        return true;
+        catch (KubernetesException e) when (e.Fault is ApiFault.NotFound or ApiFault.Invalid)
+        {
+            // The policy was deleted, or its CRD has no such status. The watch reports any further change.
+        }
     }
 
-    /// <summary>Whether this version was reported. The errors are compared too, because a changed annotation does not increment the generation.</summary>
-    private bool IsReported(PolicyRef policy, PolicySummary current) => _reported.GetValueOrDefault(policy) is { } last
-        && (last.Uid, last.Generation) == (current.Uid, current.Generation) && last.Definition.Problems.SequenceEqual(current.Definition.Problems);
-
-    private Task WriteEventAsync(PolicyRef policy, PolicySummary summary, CancellationToken cancellationToken) => WarningEvents.WriteAsync(
-        api, node, new InvolvedObject(ApiVersionOf(policy.Kind), policy.Kind, policy.Name, policy.Namespace, summary.Uid),
-        Reason, FormatProblems(summary.Definition), time.GetUtcNow(), cancellationToken);
-
-    private async Task WriteConditionAsync(PolicyRef policy, PolicySummary summary, CancellationToken cancellationToken)
+    private async Task WriteConditionAsync(IKubernetesApi api, PolicyRef policy, PolicySummary summary, CancellationToken cancellationToken)
     {
         var stored = await api.GetAsync(PolicyStatusObject.Resource, null, policy.Name, cancellationToken);
-        var condition = PolicyStatusObject.Condition(summary.Definition, time.GetUtcNow());
+        var condition = PolicyStatusObject.Condition(summary.Definition, _time.GetUtcNow());
         if (stored.Status?.Conditions?.FirstOrDefault(c => c.Type == condition.Type) is { } existing && existing.Status == condition.Status)
         {
             if (existing.Message == condition.Message)

@@ -65,7 +65,7 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
         _queue = queues.Create(s_queueOptions, _log);
         _loggedDrops = options.Policy.LoggedDrops;
         _journal = CreateWriter(host, projection, node);
-        _faults = new PolicyFaultReporter(api, node, () => IsLeader(), time, loggers.CreateLogger<PolicyFaultReporter>());
+        _faults = new PolicyFaultReporter(api, node, () => IsLeader(), queues, loggers.CreateLogger<PolicyFaultReporter>());
         _serviceCidrCheck = new ServiceCidrCheck(api, options.ServiceCidrs, time, loggers.CreateLogger<ServiceCidrCheck>(), jitter);
         _objects = new PolicyObjects(api, time, loggers.CreateLogger<PolicyObjects>(), jitter, OnChanged, OnChanged, OnChanged);
         _watched = new WatchedPeers(api, node, time, loggers.CreateLogger<WatchedPeers>(), jitter);

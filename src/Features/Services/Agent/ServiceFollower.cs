@@ -71,7 +71,7 @@ internal sealed class ServiceFollower : IAgentPart, IStatusSource
         _pacer = new BatchPacer(time);
         _updates = queues.Create(new("services") { Applies = "Services" });
         _writes = queues.Create(new("service-journal") { Problem = JournalProblem, MaxBackoff = 2 * JournalInterval }, _log);
-        _faults = new ServiceFaultReporter(api, options.NodeName, () => _services.Problems, isLeader, time, loggers.CreateLogger<ServiceFaultReporter>());
+        _faults = new ServiceFaultReporter(api, options.NodeName, () => _services.Problems, isLeader, queues, loggers.CreateLogger<ServiceFaultReporter>());
         _kubeProxy = new KubeProxyRules(KubeProxyRules.FindCleanupCommands, time, loggers.CreateLogger<KubeProxyRules>());
     }
 
@@ -155,6 +155,7 @@ internal sealed class ServiceFollower : IAgentPart, IStatusSource
         var state = _services.Update(before, ServicesPerBatch, _causes);
         state = state.With(_options.Services, state.HasSynced || !_services.HasChanged);
         _isInBatch = _services.HasChanged;
+        _faults.Wake();
         if (!ReferenceEquals(state, before))
         {
             _projection.SetSlice(state);

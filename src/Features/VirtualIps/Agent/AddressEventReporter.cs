@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using Fabric.Agent.Base;
-using Fabric.Agent.Kubernetes;
+using Fabric.Actors;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 using Microsoft.Extensions.Logging;
@@ -9,18 +8,19 @@ using Microsoft.Extensions.Logging;
 namespace Fabric.VirtualIps.Agent;
 
 /// <summary>Reports on a Service which node announces its addresses, or why none does, with one Event for each change.</summary>
-/// <remarks>All agents have the same state, so only the leader reports it. Lives on the event loop.</remarks>
+/// <remarks>All agents have the same state, so only the leader reports it. An instance runs on its event loop, for one term.</remarks>
 /// <param name="readState">The owner and the announcing node of each address; null until they have been read.</param>
-/// <param name="isLeader">Whether this agent is the one that reports.</param>
+/// <param name="changes">Raised when that state may have changed.</param>
 internal sealed class AddressEventReporter(IKubernetesApi api, NodeName node,
     Func<(ClusterAddresses.State? Addresses, AddressAssignments.State? Assignments)> readState,
-    Func<bool> isLeader, TimeProvider time, ILogger<AddressEventReporter> log) : IAgentPart
+    ChangeSignal changes, WorkQueues queues, ILogger<AddressEventReporter> log)
 {
     public const string AssignedReason = "FabricAddressPlaced";
 
     public const string UnannouncedReason = "FabricAddressUnanswered";
 
-    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(2);
+    /// <summary>A pass reads all addresses, so the changes of this time share one.</summary>
+    private static readonly TimeSpan BatchDelay = TimeSpan.FromSeconds(2);
 
     /// <summary>The pause between Events. A failed node may have announced a thousand Services, and the API server is busy then.</summary>
     private static readonly TimeSpan EventSpacing = TimeSpan.FromMilliseconds(100);
@@ -33,15 +33,20 @@ internal sealed class AddressEventReporter(IKubernetesApi api, NodeName node,
 
     // By owner uid: the time of the latest change that has been reported.
     private readonly Dictionary<string, DateTimeOffset> _reported = new(StringComparer.Ordinal);
-    private readonly ApiWriteLoop _writes = new(PollInterval, time, log);
+    private readonly TimeProvider _time = queues.Time;
 
-    public Task RunAsync(CancellationToken cancellationToken) =>
-        _writes.RunAsync(async () => !isLeader() || await TryReportAsync(cancellationToken), cancellationToken);
+    // No ObjectWriter, because these Events are paced.
+    private readonly WorkQueue _queue = queues.Create(
+        new WorkQueueOptions("events") { Problem = "Events about announcing nodes can't be written, and are tried again" }, log);
 
-    private async Task<bool> TryReportAsync(CancellationToken cancellationToken)
+    public Task RunAsync(CancellationToken cancellationToken) => TaskGroup.RunAsync(
+        token => [_queue.RunAsync(ReportAsync, token), changes.SubscribeAsync(() => _queue.AddAfter(BatchDelay), token)], cancellationToken);
+
+    private async ValueTask<WorkResult> ReportAsync(CancellationToken cancellationToken)
     {
         if (readState() is not ({ } addresses, { } assignments))
-            return true;
+            return WorkResult.Done;
+        var result = WorkResult.Done;
         // Other kinds of owners report their nodes in their own way.
         var services = addresses.Allocations.SelectMany(h => h.Value.Select(u => (Owner: u.Owner, Address: h.Key)))
             .Where(h => h.Owner.Kind == ServiceObject.Resource.Kind).ToLookup(h => h.Owner, h => h.Address);
@@ -49,20 +54,26 @@ internal sealed class AddressEventReporter(IKubernetesApi api, NodeName node,
             _reported.Remove(gone);
         foreach (var service in services)
         {
-            var since = _reported.GetValueOrDefault(service.Key.Uid, time.GetUtcNow() - MaxChangeAge);
+            var since = _reported.GetValueOrDefault(service.Key.Uid, _time.GetUtcNow() - MaxChangeAge);
             ImmutableArray<(IpAddress Address, AddressAssignments.Assignment Assignment)> changed =
                 [.. service.Where(assignments.ByAddress.ContainsKey).Select(a => (a, assignments.ByAddress[a])).Where(p => p.Item2.Since > since)];
-            if (changed.IsEmpty || changed.Any(p => p.Assignment.Node is null && time.GetUtcNow() - p.Assignment.Since < UnannouncedGrace))
+            if (changed.IsEmpty)
                 continue;
-            if (!await TryReportAsync(service.Key, changed, cancellationToken))
-                return false;
+            if (changed.Any(p => p.Assignment.Node is null && _time.GetUtcNow() - p.Assignment.Since < UnannouncedGrace))
+            {
+                result = WorkResult.RequeueAfter(BatchDelay);
+                continue;
+            }
+            if (await WriteAsync(service.Key, changed, cancellationToken) is { } failure)
+                return failure.ToWorkResult();
             _reported[service.Key.Uid] = changed.Max(p => p.Assignment.Since);
-            await Task.Delay(EventSpacing, time, cancellationToken);
+            await Task.Delay(EventSpacing, _time, cancellationToken);
         }
-        return true;
+        return result;
     }
 
-    private async Task<bool> TryReportAsync(
+    /// <returns>A failure that is worth a retry, or null.</returns>
+    private async Task<KubernetesException?> WriteAsync(
         AddressOwner service, ImmutableArray<(IpAddress Address, AddressAssignments.Assignment Assignment)> changed, CancellationToken cancellationToken)
     {
         var text = string.Join("; ", changed.GroupBy(c => (c.Assignment.Node, c.Assignment.Reason)).Select(group =>
@@ -73,7 +84,7 @@ internal sealed class AddressEventReporter(IKubernetesApi api, NodeName node,
         {
             await DeduplicatedEvent.WriteAsync(api, node,
                 new InvolvedObject(ServiceObject.Resource.ApiVersion, service.Kind, service.Name, service.Namespace, service.Uid),
-                new EventText(type, reason, text, changeId), time.GetUtcNow(), cancellationToken);
+                new EventText(type, reason, text, changeId), _time.GetUtcNow(), cancellationToken);
         }
         catch (KubernetesException e) when (!e.IsTransient)
         {
@@ -82,10 +93,8 @@ internal sealed class AddressEventReporter(IKubernetesApi api, NodeName node,
         }
         catch (KubernetesException e)
         {
-            _writes.Failed("Events about announcing nodes can't be written, and are tried again", e);
-            return false;
+            return e;
         }
-        _writes.Succeeded();
-        return true;
+        return null;
     }
 }

@@ -59,11 +59,11 @@ internal static class VirtualIpParts
             return publisher;
         });
 
-    public static IServiceCollection AddAddressEvents(this IServiceCollection services) => services.AddPart(s =>
+    public static IServiceCollection AddAddressEvents(this IServiceCollection services) => services.AddLeaderTask((s, token) =>
     {
-        var (cluster, assignments) = (s.GetRequiredService<ClusterLink>(), s.GetRequiredService<ClusterAssignments>());
+        var assignments = s.GetRequiredService<ClusterAssignments>();
         Func<(ClusterAddresses.State?, AddressAssignments.State?)> readState = () => (assignments.Addresses, assignments.State);
-        return s.Create<AddressEventReporter>(s.GetRequiredService<NodeOptions>().NodeName, readState, (Func<bool>)(() => cluster.IsLeader));
+        return s.Create<AddressEventReporter>(s.GetRequiredService<NodeOptions>().NodeName, readState, assignments.Changes).RunAsync(token);
     });
 
     public static LinuxVirtualIpDriver OpenDriver(IServiceProvider services)

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Fabric.Actors;
 using Fabric.Cluster.Tests;
 using Fabric.Diagnosis.Agent;
 using Fabric.Entities;
@@ -21,7 +22,7 @@ public sealed class ServiceWatcherTests
         {
             Agent = new NodeEvent.AgentStarted(new NodeName(name), "uid", 1, "1.0.0", "boot", NewBoot: false), PodCidrs = [Cidr.Parse("10.244.1.0/24")],
         };
-        var recorder = new EvidenceRecorder(_ => throw new NotSupportedException(), null!, time, observed.Log<EvidenceRecorder>());
+        var recorder = new EvidenceRecorder(_ => throw new NotSupportedException(), null!, new WorkQueues(time), observed.Log<EvidenceRecorder>());
         using var ending = new CancellationTokenSource();
         var running = new ServiceWatcher(observed.Api, () => state, new JoinProgress(() => hasMesh, _ => isProgramming), recorder,
             new ChangeTracker(recorder.Add, _ => true, time), time, observed.Log<ServiceWatcher>(), () => 0).RunAsync(ending.Token);

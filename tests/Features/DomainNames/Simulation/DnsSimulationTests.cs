@@ -323,7 +323,7 @@ public sealed class DnsSimulationTests
                 var disk = new SimulatedJournal(_disk, _run.Loop, process) { Faults = _faults };
                 var recorder = _recorder = new DnsRecorder(
                     token => FeatureJournalWriter.ReadAsync(DnsHistory.Instance, disk, new NodeName("a"), s_options.Retention, host, fold.Clock, token),
-                    time, loggers.CreateLogger<DnsRecorder>());
+                    new WorkQueues(time), loggers.CreateLogger<DnsRecorder>());
                 var resolvers = new TrustedResolvers(s_options, () => [], time, loggers.CreateLogger<TrustedResolvers>(), () => 0);
                 _learner = new AnswerLearner(s_options, recorder, resolvers.Contains);
                 var scanner = new ConnectionScanner(_learner, (_, _) => Task.FromResult(true), time);

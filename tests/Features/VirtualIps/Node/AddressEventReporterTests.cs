@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Fabric.Actors;
 using Fabric.Cluster.Tests;
 using Fabric.Kubernetes;
 using Fabric.Messages;
@@ -94,6 +95,7 @@ public sealed class AddressEventReporterTests
     private sealed class World
     {
         private readonly SimulatedTime _time;
+        private readonly ChangeSignal _changes = new();
         private ClusterAddresses.State _addresses = new ClusterAddresses().Initial;
         private AddressAssignments.State _places = new AddressAssignments().Initial;
         private CancellationTokenSource _ending = new();
@@ -122,6 +124,7 @@ public sealed class AddressEventReporterTests
             var at = node is null ? (NodeName?)null : new NodeName(node);
             _places = new AddressAssignments().Evolve(_places, new AssignmentEvent.AddressesAssigned(
                 [.. addresses.Select(a => new AssignedAddress(IpAddress.Parse(a), at))], reason, _time.GetUtcNow()));
+            _changes.Raise();
         }
 
         public Task PassAsync(int seconds) => Task.Delay(TimeSpan.FromSeconds(seconds), _time);
@@ -148,7 +151,7 @@ public sealed class AddressEventReporterTests
         }
 
         private Task RunAsync() =>
-            new AddressEventReporter(Api.Api, new NodeName("node-a"), () => (_addresses, _places), () => true, _time,
+            new AddressEventReporter(Api.Api, new NodeName("node-a"), () => (_addresses, _places), _changes, new WorkQueues(_time),
                 Api.Log<AddressEventReporter>()).RunAsync(_ending.Token);
 
         private async Task<ImmutableArray<EventObject>> ListAsync() =>

@@ -47,7 +47,8 @@ public sealed class ChainObjects(IKubernetesApi api, Ovn4nfvKind kind, NodeName 
             return;
         foreach (var (stored, _, _, fault) in chains)
         {
-            var report = new NetworkReport(stored.Metadata.Generation ?? 0, null, [], 0, IsReady: fault is null, fault is null ? "Created" : "Invalid", fault ?? "");
+            var report = new NetworkReport(
+                stored.Metadata.Generation ?? 0, null, [], 0, IsReady: fault is null, fault is null ? "Created" : "Invalid", fault ?? "");
             // A deleted chain needs no finalizer: each node observes the deletion.
             foreach (var write in _writes.For(stored, new NetworkResult(NeedsFinalizer: false, report)))
                 _writer.Set(write);

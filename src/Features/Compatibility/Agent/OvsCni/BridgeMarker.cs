@@ -15,7 +15,7 @@ namespace Fabric.Compatibility.Agent;
 /// <param name="bridges">The bridges' names; null while they are unknown, in which case nothing is written.</param>
 public sealed class BridgeMarker(
     IKubernetesApi api, NodeName node, BridgeResources resources, Func<NodeObject?> observed, Func<ImmutableSortedSet<string>?> bridges,
-    TimeProvider time, ILogger<BridgeMarker> log)
+    WorkQueues queues, ILogger<BridgeMarker> log)
 {
     /// <summary>The number of external changes that are reverted immediately.</summary>
     private const int MaxImmediateRepairs = 3;
@@ -25,18 +25,21 @@ public sealed class BridgeMarker(
     /// <summary>After this time without external changes, repairs are immediate again.</summary>
     private static readonly TimeSpan QuietPeriod = TimeSpan.FromMinutes(5);
 
-    private readonly AsyncSignal _wake = new();
-    private readonly Backoff _backoff = new(MaxBackoff);
+    private static readonly Backoff s_repairBackoff = new(MaxBackoff);
+
+    private readonly WorkQueue _queue = queues.Create(new WorkQueueOptions("bridge-resources")
+    {
+        Problem = $"the bridges can't be published as resources of node {node}; retrying", MaxBackoff = MaxBackoff,
+    }, log);
+
     private readonly HashSet<string> _invalidNames = new(StringComparer.Ordinal);
     private ImmutableSortedSet<string>? _publishedBridges;
     private (NodeObject Before, NodeObject After)? _written;
-    private TimeSpan _notBefore;
     private TimeSpan _lastRepair;
     private int _repairs;
-    private string? _fault;
 
     /// <summary>To be called on the loop when the Node or the bridges have changed.</summary>
-    public void Wake() => _wake.Set();
+    public void Wake() => _queue.Add();
 
     /// <summary>Removes all bridges from a Node's resources, when Fabric is removed from a host.</summary>
     /// <exception cref="KubernetesException">The resources may still be there.</exception>
@@ -48,17 +51,13 @@ public sealed class BridgeMarker(
     }
 
     /// <summary>Keeps the resources in sync until cancelled.</summary>
-    public async Task RunAsync(CancellationToken cancellationToken)
+    public Task RunAsync(CancellationToken cancellationToken) => _queue.RunAsync(ReconcileAsync, cancellationToken);
+
+    private async ValueTask<WorkResult> ReconcileAsync(CancellationToken cancellationToken)
     {
-        while (true)
-        {
-            if (Difference() is not { IsEmpty: false } difference)
-                await _wake.WaitAsync(cancellationToken);
-            else if (TimeUntilNextWrite() is { } wait)
-                await _wake.WaitAsync(wait, time, cancellationToken);
-            else
-                await WriteAsync(difference, cancellationToken);
-        }
+        if (Difference() is not { IsEmpty: false } difference)
+            return WorkResult.Done;
+        return TimeUntilNextWrite() is { } wait ? WorkResult.RequeueAfter(wait) : await WriteAsync(difference, cancellationToken);
     }
 
     private ImmutableSortedDictionary<string, string?>? Difference()
@@ -77,17 +76,16 @@ public sealed class BridgeMarker(
     /// <returns>The time until the next write is due; null if that is now.</returns>
     private TimeSpan? TimeUntilNextWrite()
     {
-        var now = Now();
-        var due = _notBefore;
-        if (IsRepair() && now - _lastRepair < QuietPeriod && _repairs >= MaxImmediateRepairs)
-            due = TimeSpan.FromTicks(Math.Max(due.Ticks, (_lastRepair + _backoff.Delay(_repairs - MaxImmediateRepairs + 1)).Ticks));
-        return due > now ? due - now : null;
+        var elapsed = Now() - _lastRepair;
+        if (!IsRepair() || elapsed >= QuietPeriod || _repairs < MaxImmediateRepairs)
+            return null;
+        return s_repairBackoff.Delay(_repairs - MaxImmediateRepairs + 1) - elapsed is { Ticks: > 0 } remaining ? remaining : null;
     }
 
     /// <summary>Whether the resources were changed externally, which is the case if the bridges have not changed since the last write.</summary>
     private bool IsRepair() => _publishedBridges is { } before && before.SetEquals(bridges()!);
 
-    private async Task WriteAsync(ImmutableSortedDictionary<string, string?> difference, CancellationToken cancellationToken)
+    private async Task<WorkResult> WriteAsync(ImmutableSortedDictionary<string, string?> difference, CancellationToken cancellationToken)
     {
         var current = observed()!;
         var names = bridges()!;
@@ -102,19 +100,15 @@ public sealed class BridgeMarker(
                 NodeObject.Resource, null, node.Value, BridgeCapacity.PatchOf(difference), "status", cancellationToken);
             _written = (current, after);
             _publishedBridges = names;
-            _backoff.Reset();
-            _fault = null;
             log.LogInformation("updated the resources of node {Node}: {Changes}",
                 node, string.Join(", ", difference.Select(d => $"{d.Key} {(d.Value is { } v ? $"= {v}" : "removed")}")));
+            return WorkResult.RequeueAfter(TimeSpan.Zero);
         }
         catch (KubernetesException e)
         {
-            if (_fault != e.Message)
-                log.LogWarning("the bridges can't be published as resources of node {Node}; retrying: {Reason}", node, e.Message);
-            _fault = e.Message;
-            _notBefore = Now() + _backoff.Next(e.RetryAfter);
+            return e.ToWorkResult();
         }
     }
 
-    private TimeSpan Now() => time.GetElapsedTime(0);
+    private TimeSpan Now() => queues.Time.GetElapsedTime(0);
 }

@@ -19,7 +19,8 @@ public sealed class UserBridgeReconciler : IAgentPart
 {
     private static readonly TimeSpan ResyncInterval = TimeSpan.FromMinutes(1);
 
-    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
+    /// <summary>Short, because pods have no network until their ports are restored after a restart of Open vSwitch.</summary>
+    private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(2);
 
     /// <summary>A plugin that tears down a pod's network, such as ovs-cni, deletes the port first and the device a moment later.</summary>
     private static readonly TimeSpan DebounceDelay = TimeSpan.FromMilliseconds(200);
@@ -27,18 +28,20 @@ public sealed class UserBridgeReconciler : IAgentPart
     private readonly IUserBridges _bridges;
     private readonly NodeProjection _projection;
     private readonly IEntityHost _host;
-    private readonly TimeProvider _time;
     private readonly ILogger _log;
-    private readonly AsyncSignal _wake = new();
-    private readonly SortedDictionary<string, string> _faults = new(StringComparer.Ordinal);
+    private readonly WorkQueue _queue;
 
     /// <summary>The attachments whose ports were deleted externally and then recreated.</summary>
     private readonly HashSet<AttachmentId> _recreated = [];
 
-    public UserBridgeReconciler(IUserBridges bridges, NodeProjection projection, IEntityHost host, TimeProvider time, ILogger<UserBridgeReconciler> log)
+    public UserBridgeReconciler(IUserBridges bridges, NodeProjection projection, IEntityHost host, WorkQueues queues, ILogger<UserBridgeReconciler> log)
     {
-        (_bridges, _projection, _host, _time, _log) = (bridges, projection, host, time, log);
-        bridges.Changed = _wake.Set;
+        (_bridges, _projection, _host, _log) = (bridges, projection, host, log);
+        _queue = queues.Create(new WorkQueueOptions("user-bridges")
+        {
+            Problem = "the pods' ports on user-managed bridges can't be reconciled; retrying", MaxBackoff = MaxBackoff,
+        }, log);
+        bridges.Changed = () => _queue.AddAfter(DebounceDelay);
     }
 
     /// <summary>The desired port for an attachment's state.</summary>
@@ -49,25 +52,13 @@ public sealed class UserBridgeReconciler : IAgentPart
             () => new PortRecord(request, [], UserBridgePort.NoOfPort).Encode());
     }
 
-    public async Task RunAsync(CancellationToken cancellationToken)
+    public Task RunAsync(CancellationToken cancellationToken)
     {
         // After a downgrade and an upgrade, the state may come from an older release's snapshot, in which these ports have only a placeholder network and
         // no bridge. Each port's own event stream still has its bridge, so the port is told to journal it again.
-        var lost = _projection.State.Ports
-            .Where(p => p.Value.Request is { UserBridge: null, Virtual: { } v } && v.Network == UserBridgePort.PlaceholderNetwork.Network)
-            .Select(p => p.Key).ToArray();
-        foreach (var attachment in lost)
+        foreach (var attachment in PortsWithoutBridge())
             _host.Tell(Port.Id(attachment), new RestoreBridge(_projection.State.Ports[attachment].Attempt), CorrelationId.None);
-        var isInSync = lost.Length == 0;
-        while (true)
-        {
-            foreach (var database in _bridges.Databases.Union(ReadyPorts().Select(p => p.Request!.UserBridge!.Database)))
-                isInSync &= await ReconcileAsync(database, cancellationToken);
-            await _wake.WaitAsync(isInSync ? ResyncInterval : RetryDelay, _time, cancellationToken);
-            await Task.Delay(DebounceDelay, _time, cancellationToken);
-            _recreated.IntersectWith(_projection.State.Ports.Keys);
-            isInSync = true;
-        }
+        return _queue.RunAsync(ReconcileAsync, cancellationToken);
     }
 
     /// <summary>Repairs this port.</summary>
@@ -81,6 +72,12 @@ public sealed class UserBridgeReconciler : IAgentPart
                 .Select(r => r.Fault).OfType<string>().FirstOrDefault()
             : $"{device} and the pod's interface are gone";
     }
+
+    private AttachmentId[] PortsWithoutBridge() =>
+    [
+        .. _projection.State.Ports.Where(p => p.Value.Request is { UserBridge: null, Virtual: { } v } && v.Network == UserBridgePort.PlaceholderNetwork.Network)
+            .Select(p => p.Key),
+    ];
 
     private IEnumerable<PortState> ReadyPorts() =>
         _projection.State.Ports.Values.Where(p => p is { Stage: PortStage.Ready, IsOrphaned: false, Request.UserBridge: not null });
@@ -101,8 +98,18 @@ public sealed class UserBridgeReconciler : IAgentPart
         }
     }
 
-    /// <returns>False if something is left to repair.</returns>
-    private async Task<bool> ReconcileAsync(string database, CancellationToken cancellationToken)
+    private async ValueTask<WorkResult> ReconcileAsync(CancellationToken cancellationToken)
+    {
+        _recreated.IntersectWith(_projection.State.Ports.Keys);
+        var isRestoring = PortsWithoutBridge().Length > 0;
+        string? fault = null;
+        foreach (var database in _bridges.Databases.Union(ReadyPorts().Select(p => p.Request!.UserBridge!.Database)))
+            fault = await ReconcileAsync(database, cancellationToken) ?? fault;
+        return fault is null ? WorkResult.RequeueAfter(isRestoring ? MaxBackoff : ResyncInterval) : WorkResult.FailedIf(fault);
+    }
+
+    /// <returns>Why something is left to repair, or null.</returns>
+    private async Task<string?> ReconcileAsync(string database, CancellationToken cancellationToken)
     {
         try
         {
@@ -112,13 +119,11 @@ public sealed class UserBridgeReconciler : IAgentPart
             await DetachMissingAsync(database, missing, cancellationToken);
             var repairs = RecordRepairs(await _bridges.EnsurePortsAsync(
                 database, () => [.. ReadyPorts(database).Where(p => !missing.Contains(p.Request!.HostInterface)).Select(DesiredPortOf)], cancellationToken));
-            Report(database, repairs.Select(r => r.Fault).OfType<string>().FirstOrDefault());
-            return repairs.All(r => r.Fault is null);
+            return repairs.Select(r => r.Fault).OfType<string>().FirstOrDefault();
         }
         catch (SwitchException e)
         {
-            Report(database, e.Message);
-            return false;
+            return e.Message;
         }
     }
 
@@ -132,16 +137,5 @@ public sealed class UserBridgeReconciler : IAgentPart
             _host.Tell(Port.Id(repair.Attachment), new Port.Command.LinkRepaired(repair.Findings), CorrelationId.None);
         }
         return repairs;
-    }
-
-    /// <summary>Logs an error once, until it is resolved.</summary>
-    private void Report(string database, string? fault)
-    {
-        if (fault is not null && fault != _faults.GetValueOrDefault(database))
-            _log.LogWarning("the pods' ports on user-managed bridges can't be reconciled; retrying: {Reason}", fault);
-        if (fault is null)
-            _faults.Remove(database);
-        else
-            _faults[database] = fault;
     }
 }

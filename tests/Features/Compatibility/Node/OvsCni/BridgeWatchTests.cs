@@ -92,7 +92,7 @@ public sealed class BridgeWatchTests
         {
             Watch = new BridgeWatch(database, TimeProvider.System, Api.Log<BridgeWatch>());
             Marker = new BridgeMarker(Api.Api, new NodeName("node-a"), new BridgeResources(), () => _node, () => Watch.Names,
-                TimeProvider.System, Api.Log<BridgeMarker>());
+                new WorkQueues(TimeProvider.System), Api.Log<BridgeMarker>());
             Watch.Changed = Marker.Wake;
         }
 

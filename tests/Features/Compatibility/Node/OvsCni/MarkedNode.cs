@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using Fabric.Actors;
 using Fabric.Cluster.Tests;
 using Fabric.Compatibility.Agent;
 using Fabric.Kubernetes;
@@ -19,7 +20,7 @@ internal sealed class MarkedNode
     {
         Time = time;
         Api = new ObservedApi(time);
-        Marker = new BridgeMarker(Api.Api, new NodeName(Name), resources, () => Node, () => Bridges, time, Api.Log<BridgeMarker>());
+        Marker = new BridgeMarker(Api.Api, new NodeName(Name), resources, () => Node, () => Bridges, new WorkQueues(time), Api.Log<BridgeMarker>());
     }
 
     public SimulatedTime Time { get; }

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Fabric.Actors;
 using Fabric.Compatibility.Agent;
 using Fabric.Kubernetes;
 using Fabric.Messages;
@@ -19,7 +20,7 @@ public sealed class RealBridgeMarkerTests
         var observed = new ObservedApi(TimeProvider.System);
         var seen = await client.CreateAsync(NodeObject.Resource, new NodeObject(new ObjectMeta("node-a")), default);
         ImmutableSortedSet<string> bridges = ["br-fabric", "br1"];
-        var marker = new BridgeMarker(client, new NodeName("node-a"), new BridgeResources(), () => seen, () => bridges, TimeProvider.System,
+        var marker = new BridgeMarker(client, new NodeName("node-a"), new BridgeResources(), () => seen, () => bridges, new WorkQueues(TimeProvider.System),
             observed.Log<BridgeMarker>());
         using var ending = new CancellationTokenSource();
         var work = marker.RunAsync(ending.Token);

@@ -15,7 +15,8 @@ internal sealed class AddressStatusPublisher(ObjectWriter writer, NodeName node,
     {
         foreach (var pool in pools)
         {
-            if (statuses.Pools.GetValueOrDefault(pool.Metadata.Uid!) is not { } desired || AddressStatusPatch.Of(pool, desired, time.GetUtcNow()) is not { } status)
+            if (statuses.Pools.GetValueOrDefault(pool.Metadata.Uid!) is not { } desired
+                || AddressStatusPatch.Of(pool, desired, time.GetUtcNow()) is not { } status)
                 continue;
             writer.Set(new ObjectWrite(AddressPoolObject.Resource.Kind, ObjectKey.Of(pool), pool.Metadata.ResourceVersion, desired,
                 (api, token) => api.PatchAsync(AddressPoolObject.Resource, null, pool.Metadata.Name!, StatusPatch.Patch(status), "status", token)));
