@@ -24,6 +24,9 @@ public sealed class PodBurstTests
     [Fact]
     public void Their_links_are_created_together() => Run(node =>
     {
+        // The pods' addresses are journalled one after another. That must take less than the gap that ends a batch.
+        node.Run.Loop.TimerLateness = TimeSpan.Zero;
+        node.Machine.DiskFaults = new DiskFaults { SlowestCall = TimeSpan.FromMilliseconds(1) };
         var (began, created) = (node.Run.Loop.Now, new HashSet<TimeSpan>());
         node.Machine.Kernel.LinkDelay = _ =>
         {
