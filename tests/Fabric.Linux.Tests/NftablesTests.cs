@@ -87,6 +87,7 @@ public sealed class NftablesTests(ITestOutputHelper output)
             StringComparison.Ordinal);
         Assert.Contains("snat ip to 10.128.1.2", first, StringComparison.Ordinal);
         Assert.Contains("snat ip6 to fd00:10:0:1::2", first, StringComparison.Ordinal);
+        Assert.Contains("udp dport 6081 iifname \"fabt-gw\" ip daddr @vteps4 drop", first, StringComparison.Ordinal);
         Assert.Contains("ip daddr @vteps4 udp dport 6081 drop", first, StringComparison.Ordinal);
         nft.Run(NodeRuleset.RenderVteps("fab-t", [IPAddress.Parse("172.18.0.9")]));
         var moved = scratch.Exec("nft", "list", "ruleset");
@@ -95,7 +96,7 @@ public sealed class NftablesTests(ITestOutputHelper output)
     }
 
     [SkippableFact]
-    public void An_extension_adds_its_chains_and_its_rules_come_before_those_that_accept()
+    public void An_extension_adds_its_chains_and_its_rules_come_before_those_that_masquerade()
     {
         Require();
         using var scratch = new ScratchNamespace();
@@ -103,7 +104,8 @@ public sealed class NftablesTests(ITestOutputHelper output)
 
         nft.Run(NodeRuleset.Render(Ruleset with { Extensions = [new DiscardRules()] }));
 
-        Assert.Matches("jump discard\\s+iifname \"fabt-gw\" accept", nft.Run($"list chain inet {Ruleset.TableName} forward"));
+        Assert.Matches("(?s)jump discard.*masquerade", nft.Run($"list chain inet {Ruleset.TableName} postrouting"));
+        Assert.Contains("jump discard", nft.Run($"list chain inet {Ruleset.TableName} forward"), StringComparison.Ordinal);
         Assert.DoesNotContain("discard", nft.Run($"list chain inet {Ruleset.TableName} input"), StringComparison.Ordinal);
     }
 
@@ -111,7 +113,7 @@ public sealed class NftablesTests(ITestOutputHelper output)
     {
         public void WriteChains(StringBuilder text, NodeRulesetSpec spec) => text.Append("chain discard {\nudp dport 9 drop\n}\n");
 
-        public IEnumerable<string> RulesOf(NodeChain chain, NodeRulesetSpec spec) => chain == NodeChain.Forward ? ["jump discard"] : [];
+        public IEnumerable<string> RulesOf(NodeChain chain, NodeRulesetSpec spec) => chain == NodeChain.Input ? [] : ["jump discard"];
     }
 
     [SkippableFact]
@@ -124,6 +126,27 @@ public sealed class NftablesTests(ITestOutputHelper output)
         nft.Run(NodeRuleset.Render(Ruleset with { OverlayUdpPort = null, HostIdentityV6 = null, Vteps = [] }));
 
         Assert.Contains("meta l4proto gre drop", nft.Run("list ruleset"), StringComparison.Ordinal);
+    }
+
+    /// <summary>Every packet of kube-proxy's Services passes these chains, and comparing a device's name costs more than the rest of a rule.</summary>
+    [SkippableTheory]
+    [InlineData(4789)]
+    [InlineData(null)]
+    public void Forwarded_packets_are_matched_by_their_protocol_first(int? overlayPort)
+    {
+        Require();
+        using var scratch = new ScratchNamespace();
+        using var nft = NftContext.OpenIn(scratch.Handle);
+
+        nft.Run(NodeRuleset.Render(Ruleset with { OverlayUdpPort = overlayPort, KernelDatapath = new NodeKernelDatapath(0xfab20001) }));
+
+        Assert.All(((string[])["overlay_prerouting", "replies_prerouting", "forward"]).SelectMany(RulesOf),
+            rule => Assert.Matches("^(udp dport|meta l4proto) ", rule));
+        Assert.Equal("meta l4proto != udp accept", RulesOf("replies_postrouting").First());
+
+        // Without the lines of the table, the chain and its hook.
+        IEnumerable<string> RulesOf(string chain) =>
+            nft.Run($"list chain inet {Ruleset.TableName} {chain}").Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)[3..^2];
     }
 
     [SkippableFact]

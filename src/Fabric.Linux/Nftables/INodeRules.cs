@@ -9,7 +9,7 @@ public interface INodeRules
     /// <exception cref="ArgumentException">A value can't be expressed in nft syntax.</exception>
     void WriteChains(StringBuilder text, NodeRulesetSpec spec);
 
-    /// <summary>The section's rules in a chain that every node has. They come before the rules that accept or masquerade pods' packets.</summary>
+    /// <summary>The section's rules in a chain that every node has. They come before the rules that masquerade pods' packets.</summary>
     IEnumerable<string> RulesOf(NodeChain chain, NodeRulesetSpec spec) => [];
 }
 

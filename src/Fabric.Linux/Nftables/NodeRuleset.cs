@@ -89,13 +89,12 @@ public static class NodeRuleset
     {
         var gateway = spec.GatewayDevice;
         var tunnel = TunnelMatch(spec);
+        // A rule begins with the match that most packets fail: forwarded packets mostly come from the gateway, and local ones mostly don't.
         text.Append(CultureInfo.InvariantCulture, $"""
                 chain forward {Open}
                     type filter hook forward priority filter; policy accept;
-                    iifname "{gateway}" ip daddr @vteps4 {tunnel} drop comment "pods forge no overlay packets"
-                    iifname "{gateway}" ip6 daddr @vteps6 {tunnel} drop comment "pods forge no overlay packets"{RulesOf(NodeChain.Forward, spec)}
-                    iifname "{gateway}" accept
-                    oifname "{gateway}" accept
+                    {tunnel} iifname "{gateway}" ip daddr @vteps4 drop comment "pods forge no overlay packets"
+                    {tunnel} iifname "{gateway}" ip6 daddr @vteps6 drop comment "pods forge no overlay packets"{RulesOf(NodeChain.Forward, spec)}
                 {Close}
 
             """);
