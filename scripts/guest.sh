@@ -7,7 +7,8 @@
 #   scripts/guest.sh --add-nic   only creates the device GUEST_NIC; ip link delete removes it
 #
 # The guest has no NIC without GUEST_NIC. It sees this machine's files, and what it writes is gone when it
-# ends. It inherits the variables CI, KUBEBUILDER_ASSETS, DOTNET_*, FABRIC_*, LAB_*, TEST_* and VSTEST_*. Needs Debian on x86-64.
+# ends. It inherits the variables CI, KUBEBUILDER_ASSETS, DOTNET_*, FABRIC_*, LAB_*, TEST_* and VSTEST_*, and has its kind in LAB_GUEST.
+# Needs Debian on x86-64.
 #
 #   GUEST=uml            User-Mode Linux, whose kernel is built at the first use. The default once that is done
 #   GUEST=debian         Debian's own kernel in QEMU, which is ready in a minute, but several times slower
@@ -84,6 +85,7 @@ export HOME=${HOME@Q} LC_ALL=C.UTF-8 PATH=${PATH@Q} TMPDIR=/run/tmp
 # Each change of a mapping is expensive in a guest.
 export DOTNET_EnableWriteXorExecute=0 DOTNET_TieredPGO=0
 $(for name in $(compgen -e | grep -E '^((CI|KUBEBUILDER_ASSETS|XDG_CACHE_HOME)$|(DOTNET|FABRIC|LAB|TEST|VSTEST)_)'); do echo "export $name=${!name@Q}"; done)
+export LAB_GUEST=$GUEST
 ln -s /proc/self/fd /dev/fd
 ln -s fd/0 /dev/stdin; ln -s fd/1 /dev/stdout; ln -s fd/2 /dev/stderr
 # As systemd does.

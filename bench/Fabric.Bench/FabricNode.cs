@@ -44,6 +44,9 @@ internal sealed class FabricNode : IDisposable
     /// <summary>Pairs of a flag and its value for the agent. They replace those that each benchmark has.</summary>
     public List<string> Options { get; }
 
+    /// <summary>The node's name, unless <see cref="Options"/> has another.</summary>
+    public string Name => _first == this ? "bench" : _node.Name;
+
     public string Program { get; set; }
 
     /// <summary>A command that is put before the agent's, and replaces itself with it.</summary>
@@ -105,7 +108,7 @@ internal sealed class FabricNode : IDisposable
         _agent?.Dispose();
         string[] arguments =
         [
-            "--node-name", _first == this ? "bench" : _node.Name, "--state-dir", StateFolder, "--cluster-store", "sqlite:" + ClusterFile,
+            "--node-name", Name, "--state-dir", StateFolder, "--cluster-store", "sqlite:" + ClusterFile,
             "--cluster-cidr", "10.128.0.0/9", "--node-prefix-length", "22", "--underlay-address", $"{_node.Address}",
             "--datapath-type", _node.Ovs.Datapath.Type, "--ovs-db", _node.Ovs.Endpoint, "--ovs-run-dir", _node.Ovs.RunFolder,
             "--cni-socket", CniSocket, "--admin-socket", AdminSocket, "--health-address", "off", "--log-level", "warning", .. Options,

@@ -1,7 +1,5 @@
-using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
-using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Fabric.Lab;
@@ -21,32 +19,7 @@ internal static partial class KernelCountsBenchmark
 
     private static readonly TimeSpan s_deadline = TimeSpan.FromSeconds(60);
 
-    public static Task RunAsync(Results results) => LabDatapath.Default.IsKernel ? MeasureAsync(results) : RunInGuestAsync(results);
-
-    private static async Task RunInGuestAsync(Results results)
-    {
-        var folder = Directory.CreateTempSubdirectory("fab-t-bench-");
-        try
-        {
-            var file = Path.Combine(folder.FullName, "rows.json");
-            string[] command = ["dotnet", typeof(KernelCountsBenchmark).Assembly.Location, "counts", "--json", file];
-            using var guest = Process.Start(new ProcessStartInfo(Path.Combine(LabCheckout.Root, "scripts", "guest.sh"), command)
-            {
-                Environment = { ["GUEST_WRITABLE"] = folder.FullName, ["LAB_DATAPATH"] = LabDatapath.Kernel.Name },
-                RedirectStandardOutput = true,
-            })!;
-            await guest.StandardOutput.ReadToEndAsync();
-            await guest.WaitForExitAsync();
-            if (guest.ExitCode != 0)
-                throw new InvalidOperationException($"the guest ended with {guest.ExitCode}");
-            foreach (var row in JsonSerializer.Deserialize(await File.ReadAllTextAsync(file), ResultJson.Default.IReadOnlyListResultRow)!)
-                results.Add(row);
-        }
-        finally
-        {
-            folder.Delete(recursive: true);
-        }
-    }
+    public static Task RunAsync(Results results) => LabDatapath.Default.IsKernel ? MeasureAsync(results) : Guest.RunAsync(results, null, "counts");
 
     private static Task<long> MeasureAsync(Results results) => ServiceBenchmark.RunAsync(0, (node, services) =>
     {

@@ -56,6 +56,7 @@ var benchmarks = new (string Name, bool NeedsLab, Func<Results, Task> Run)[]
     ("traffic", true, results => TrafficBenchmark.ConnectAsync(results, Math.Max(1, rounds / 20))),
     ("conntrack", true, results => ConntrackBenchmark.RunAsync(results, build, Math.Max(1, rounds / 6))),
     ("counts", true, KernelCountsBenchmark.RunAsync),
+    ("instructions", true, results => InstructionBenchmark.RunAsync(results, Math.Max(1, rounds / 12))),
     ("recovery", true, results => RecoveryBenchmark.RunAsync(results, Math.Max(1, rounds / 12))),
     ("mesh", true, MeshBenchmark.RunAsync),
     ("cluster", true, results => LargeClusterBenchmark.RunAsync(results, nodes, rounds)),
