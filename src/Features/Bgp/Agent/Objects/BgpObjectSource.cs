@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Runtime.CompilerServices;
 using Fabric.Actors;
 using Fabric.Agent.Options;
 using Fabric.Kubernetes;
@@ -16,41 +17,67 @@ internal sealed record BgpObjectSet(
 internal sealed record BgpObjectFault(string Object, string Message);
 
 /// <summary>Watches the BGPPeers, their Secrets and the BGPAdvertisements. Lives on the event loop.</summary>
-internal sealed class BgpObjectSource(IKubernetesApi api, NodeOptions options, TimeProvider time, ILogger<BgpObjectSource> log, Func<double> jitter)
+internal sealed class BgpObjectSource
 {
-    private readonly Informer<BgpPeerObject, BgpPeerObject> _peers = new(api, BgpPeerObject.Resource, ObjectQuery.All, o => o, time, log, jitter);
-
-    private readonly Informer<BgpAdvertisementObject, BgpAdvertisementObject> _advertisements =
-        new(api, BgpAdvertisementObject.Resource, ObjectQuery.All, o => o, time, log, jitter);
+    private readonly IKubernetesApi _api;
+    private readonly NodeOptions _options;
+    private readonly TimeProvider _time;
+    private readonly Func<double> _jitter;
 
     // One watch per Secret, because RBAC grants Secrets by name.
     private readonly Dictionary<string, SecretWatch> _secrets = new(StringComparer.Ordinal);
-    private (long Changes, BgpObjectSet Set)? _cached;
 
+    /// <summary>How many BGPPeers name each Secret.</summary>
+    private readonly SortedDictionary<string, int> _secretUsers = new(StringComparer.Ordinal);
+
+    /// <summary>The last version of each object, to tell a change of its status from others.</summary>
+    private readonly Dictionary<(string Kind, ObjectKey Key), IApiObject> _previous = [];
+
+    /// <summary>The valid BGPPeers that depend on no Secret, so that a change of one object does not parse the others.</summary>
+    private readonly ConditionalWeakTable<BgpPeerObject, BgpPeer> _parsedPeers = [];
+
+    private (long Changes, BgpObjectSet Set)? _cached;
+    private bool _hasSpecChanged;
+
+    public BgpObjectSource(IKubernetesApi api, NodeOptions options, TimeProvider time, ILogger<BgpObjectSource> log, Func<double> jitter)
+    {
+        (_api, _options, _time, _jitter) = (api, options, time, jitter);
+        (PeerInformer, AdvertisementInformer) = (Watch(BgpPeerObject.Resource), Watch(BgpAdvertisementObject.Resource));
+
+        Informer<T, T> Watch<T>(ResourceKind<T> kind)
+            where T : class, IApiObject =>
+            new(api, kind, ObjectQuery.All, o => o, time, log, jitter) { OnChanged = (key, o) => OnChanged((kind.Kind, key), o) };
+    }
+
+    /// <summary>Raised when the result of <see cref="Read"/> or <see cref="Fault"/> may have changed, so not for a new status.</summary>
     public ChangeSignal Changed { get; } = new();
 
-    public IEnumerable<BgpPeerObject> Peers => _peers.Objects.Values;
+    public Informer<BgpPeerObject, BgpPeerObject> PeerInformer { get; }
 
-    public IEnumerable<BgpAdvertisementObject> Advertisements => _advertisements.Objects.Values;
+    public Informer<BgpAdvertisementObject, BgpAdvertisementObject> AdvertisementInformer { get; }
+
+    public IEnumerable<BgpPeerObject> Peers => PeerInformer.Objects.Values;
+
+    public IEnumerable<BgpAdvertisementObject> Advertisements => AdvertisementInformer.Objects.Values;
 
     /// <summary>Why the objects can't be watched at present; null if they can.</summary>
-    public string? Fault => (_peers.Fault ?? _advertisements.Fault)?.Message;
+    public string? Fault => (PeerInformer.Fault ?? AdvertisementInformer.Fault)?.Message;
 
-    private string Namespace => options.Kubernetes!.Namespace;
+    private string Namespace => _options.Kubernetes!.Namespace;
 
-    private IEnumerable<string> SecretNames => Peers.Select(peer => peer.Spec?.PasswordSecret?.Name).OfType<string>().Distinct(StringComparer.Ordinal);
+    private IEnumerable<string> SecretNames => _secretUsers.Keys;
 
     /// <returns>Returns the same instance until an object changes. Null until all watches have synced, because unread objects would look deleted.</returns>
     public BgpObjectSet? Read()
     {
         if (_cached is { } cached && cached.Changes == Changed.Count)
             return cached.Set;
-        if (!_peers.HasSynced || !_advertisements.HasSynced
+        if (!PeerInformer.HasSynced || !AdvertisementInformer.HasSynced
             || SecretNames.Any(name => _secrets.GetValueOrDefault(name)?.Informer is not ({ HasSynced: true } or { Fault.IsTransient: false })))
             return null;
         var faults = ImmutableDictionary.CreateBuilder<string, BgpObjectFault>(StringComparer.Ordinal);
         _cached = (Changed.Count, new BgpObjectSet(
-            ReadValid(Peers, BgpPeerObject.Resource, peer => BgpPeerReader.Read(peer, ReadSecret), faults),
+            ReadValid(Peers, BgpPeerObject.Resource, ReadPeer, faults),
             ReadValid(Advertisements, BgpAdvertisementObject.Resource, BgpAdvertisementReader.Read, faults), faults.ToImmutable()));
         return _cached.Value.Set;
     }
@@ -59,11 +86,22 @@ internal sealed class BgpObjectSource(IKubernetesApi api, NodeOptions options, T
     {
         try
         {
+            (bool, bool, string?) reported = default;
             await TaskGroup.RunAsync(token =>
             [
-                _peers.RunAsync(token), _advertisements.RunAsync(token), _advertisements.Changed.SubscribeAsync(Changed.Raise, token),
-                _peers.Changed.SubscribeAsync(() => WatchSecrets(token), token),
+                PeerInformer.RunAsync(token), AdvertisementInformer.RunAsync(token), AdvertisementInformer.Changed.SubscribeAsync(() => Report(token), token),
+                PeerInformer.Changed.SubscribeAsync(() => Report(token), token),
             ], cancellationToken);
+
+            void Report(CancellationToken token)
+            {
+                var watches = (PeerInformer.HasSynced, AdvertisementInformer.HasSynced, Fault);
+                if (!_hasSpecChanged && watches == reported)
+                    return;
+                (_hasSpecChanged, reported) = (false, watches);
+                WatchSecrets(token);
+                Changed.Raise();
+            }
         }
         finally
         {
@@ -91,6 +129,9 @@ internal sealed class BgpObjectSource(IKubernetesApi api, NodeOptions options, T
         return valid.ToImmutable();
     }
 
+    private BgpPeer ReadPeer(BgpPeerObject peer) =>
+        peer.Spec?.PasswordSecret is null ? _parsedPeers.GetValue(peer, o => BgpPeerReader.Read(o, ReadSecret)) : BgpPeerReader.Read(peer, ReadSecret);
+
     private ImmutableSortedDictionary<string, byte[]> ReadSecret(string name) => _secrets[name].Informer switch
     {
         { HasSynced: false } => throw new FormatException(
@@ -98,6 +139,22 @@ internal sealed class BgpObjectSource(IKubernetesApi api, NodeOptions options, T
         { Objects.IsEmpty: true } => throw new FormatException($"spec.passwordSecret: there is no Secret {Namespace}/{name}: create it"),
         var informer => informer.Objects.Values.First().Data ?? ImmutableSortedDictionary<string, byte[]>.Empty,
     };
+
+    /// <param name="current">Null if the object was deleted.</param>
+    private void OnChanged((string Kind, ObjectKey Key) key, IApiObject? current)
+    {
+        _previous.Remove(key, out var previous);
+        if (current is not null)
+            _previous[key] = current;
+        if (previous is BgpPeerObject { Spec.PasswordSecret.Name: { } unused } && --_secretUsers[unused] == 0)
+            _secretUsers.Remove(unused);
+        if (current is BgpPeerObject { Spec.PasswordSecret.Name: { } used })
+            _secretUsers[used] = _secretUsers.GetValueOrDefault(used) + 1;
+        _hasSpecChanged |= (previous?.Metadata, current?.Metadata) is not ({ Generation: not null } before, { } after)
+            || (before.Uid, before.Generation) != (after.Uid, after.Generation) || !LabelsOf(before).SequenceEqual(LabelsOf(after));
+
+        static IEnumerable<KeyValuePair<string, string>> LabelsOf(ObjectMeta meta) => meta.Labels?.AsEnumerable() ?? [];
+    }
 
     private void WatchSecrets(CancellationToken cancellationToken)
     {
@@ -110,12 +167,11 @@ internal sealed class BgpObjectSource(IKubernetesApi api, NodeOptions options, T
         {
             // No logger, because the BGPPeer's status reports problems with its Secret.
             var informer = new Informer<SecretObject, SecretObject>(
-                api, SecretObject.Resource, new ObjectQuery(Namespace, FieldSelector: $"metadata.name={name}"), o => o, time, NullLogger.Instance, jitter);
+                _api, SecretObject.Resource, new ObjectQuery(Namespace, FieldSelector: $"metadata.name={name}"), o => o, _time, NullLogger.Instance, _jitter);
             var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
             _secrets[name] = new SecretWatch(informer, stop);
             _ = TaskGroup.RunAsync(token => [informer.Changed.SubscribeAsync(Changed.Raise, token), informer.RunAsync(token)], stop.Token);
         }
-        Changed.Raise();
     }
 
     private sealed record SecretWatch(Informer<SecretObject, SecretObject> Informer, CancellationTokenSource Source)
