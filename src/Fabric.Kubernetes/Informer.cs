@@ -59,6 +59,9 @@ public sealed class Informer<T, TCached>(IKubernetesApi api, ResourceKind<T> kin
     /// </summary>
     public Action<ObjectKey, TCached?>? OnChanged { get; init; }
 
+    /// <summary>Raised with the kind and key of the object that a watch event has changed, before <see cref="OnChanged"/> and <see cref="Changed"/>.</summary>
+    internal event Action<string, ObjectKey>? ObjectChanged;
+
     /// <summary>
     /// Whether the kind is optional. While its CRD is missing, the informer is empty, reports no fault, and waits for the CRD. If the kind disappears
     /// while it has objects, they stay in effect, and a fault is reported.
@@ -265,15 +268,22 @@ public sealed class Informer<T, TCached>(IKubernetesApi api, ResourceKind<T> kin
                 var cached = transform(upserted.Object);
                 // This returns the same dictionary if it has an equal value.
                 Objects = Objects.SetItem(ObjectKey.Of(upserted.Object), cached);
-                OnChanged?.Invoke(ObjectKey.Of(upserted.Object), cached);
+                Notify(ObjectKey.Of(upserted.Object), cached);
                 break;
             case WatchEvent<T>.Deleted deleted:
                 Objects = Objects.Remove(ObjectKey.Of(deleted.Object));
-                OnChanged?.Invoke(ObjectKey.Of(deleted.Object), default);
+                Notify(ObjectKey.Of(deleted.Object), default);
                 break;
         }
         if (!ReferenceEquals(before, Objects))
             Changed.Raise();
+
+        void Notify(ObjectKey key, TCached? value)
+        {
+            if (!ReferenceEquals(before, Objects))
+                ObjectChanged?.Invoke(kind.Kind, key);
+            OnChanged?.Invoke(key, value);
+        }
     }
 
     /// <summary>Handles a 404: checks that the kind is really absent, and watches its definition. Polling would be most of an idle agent's requests.</summary>

@@ -17,7 +17,7 @@ internal sealed class BurstNode
 {
     public const string Name = "node-a";
 
-    private static readonly TimeSpan s_callTime = TimeSpan.FromMilliseconds(2), s_checkInterval = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan s_callTime = TimeSpan.FromMilliseconds(2);
 
     /// <summary>With the writers' concurrency, this gives the rate that the real client allows for status writes.</summary>
     private static readonly TimeSpan s_patchTime = TimeSpan.FromMilliseconds(80);
@@ -150,7 +150,7 @@ internal sealed class BurstNode
     /// <returns>When the condition first held with the flows in sync.</returns>
     public TimeSpan Settle(Func<bool> isInEffect)
     {
-        var (loop, deadline) = (_run.Loop, _run.Loop.Now + TimeSpan.FromMinutes(30));
+        var (loop, began) = (_run.Loop, _run.Loop.Now);
         while (!_meter.Exclude(() => isInEffect() && IsIdle(onlyTraffic: true)))
             RunOrFail();
         var inEffectAt = loop.Now;
@@ -160,8 +160,9 @@ internal sealed class BurstNode
 
         void RunOrFail()
         {
-            _run.Check(loop.Now < deadline, "the changes take effect within half an hour of virtual time");
-            Run(s_checkInterval);
+            _run.Check(loop.Now - began < TimeSpan.FromMinutes(30), "the changes take effect within half an hour of virtual time");
+            // A check reads all objects.
+            Run(TimeSpan.FromMilliseconds(Math.Clamp((loop.Now - began).TotalMilliseconds / 20, 10, 1_000)));
         }
     }
 

@@ -32,6 +32,9 @@ public sealed class ClusterInterfaces
     /// <returns>Null if the node has not published them.</returns>
     public ImmutableArray<NodeInterface>? InterfacesOf(NodeName node) => _byNode.TryGetValue(node, out var interfaces) ? interfaces : null;
 
+    public bool IsSameAs(ClusterInterfaces other) => HasLegacyAgent == other.HasLegacyAgent && _byNode.Count == other._byNode.Count
+        && _byNode.All(node => other.InterfacesOf(node.Key)?.SequenceEqual(node.Value) == true);
+
     public IEnumerable<IpAddress> AddressesOf(NodeName node) => (InterfacesOf(node) ?? []).SelectMany(i => i.Addresses).Distinct();
 
     /// <summary>The addresses that only this node has. That excludes, for example, the address of a container runtime's bridge.</summary>

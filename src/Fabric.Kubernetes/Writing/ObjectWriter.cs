@@ -21,8 +21,14 @@ public sealed class ObjectWriter(IKubernetesApi api, WorkQueues queues, string n
 
     private static readonly TimeSpan s_watchTimeout = TimeSpan.FromSeconds(5);
 
+    /// <summary>At the rate limit, a reconciler then makes about five passes while all its objects are written, however many they are.</summary>
+    private static readonly TimeSpan s_echoDelayPerObject = TimeSpan.FromMilliseconds(2);
+
     private readonly WorkQueue<Key> _queue = queues.Create<Key>(new WorkQueueOptions(name) { Problem = problem, Workers = Workers }, log);
     private readonly Dictionary<Key, Entry> _entries = [];
+
+    /// <summary>The writes that wait for their first attempt.</summary>
+    private readonly HashSet<Key> _backlog = [];
 
     /// <summary>Queues a write, unless the same one is queued or was accepted. It replaces another write to the same part of the object.</summary>
     public void Set(ObjectWrite write)
@@ -35,9 +41,12 @@ public sealed class ObjectWriter(IKubernetesApi api, WorkQueues queues, string n
         }
         _entries[key] = new Entry(write, queues.Time.GetTimestamp());
         if (write.Delay > TimeSpan.Zero)
+        {
             _queue.AddAfter(key, write.Delay);
-        else
-            _queue.Retry(key);
+            return;
+        }
+        _backlog.Add(key);
+        _queue.Retry(key);
     }
 
     /// <summary>Drops the writes that were not set since the previous call.</summary>
@@ -54,23 +63,61 @@ public sealed class ObjectWriter(IKubernetesApi api, WorkQueues queues, string n
     /// <summary>Lets an object be created again. It may have come and gone between two passes.</summary>
     public void OnDeleted(ResourceKind kind, ObjectKey key) => _entries.Remove(new Key(kind.Kind, key, ""));
 
+    /// <summary>Raises <paramref name="target"/> now and after each change of the objects, until cancelled.</summary>
+    /// <remarks>
+    /// The watch returns every write as a change, and a reconciler's pass reads all objects. So while more writes wait, such echoes are reported after a delay
+    /// that grows with the number of objects. Other changes, and the echoes of the last writes, are reported at once.
+    /// </remarks>
+    public async Task ForwardChangesAsync<T, TCached>(Informer<T, TCached> informer, ChangeSignal target, CancellationToken cancellationToken)
+        where T : class, IApiObject
+    {
+        var (changed, echoes) = (informer.Changed, 0);
+        informer.ObjectChanged += CountEcho;
+        try
+        {
+            while (true)
+            {
+                var seen = changed.Count;
+                echoes = 0;
+                target.Raise();
+                await changed.WaitAsync(seen, cancellationToken);
+                await changed.UntilAsync(() => changed.Count - seen > echoes, informer.Objects.Count * s_echoDelayPerObject, queues.Time, cancellationToken);
+            }
+        }
+        finally
+        {
+            informer.ObjectChanged -= CountEcho;
+        }
+
+        void CountEcho(string kind, ObjectKey key)
+        {
+            if (_entries.GetValueOrDefault(new Key(kind, key, "")) is not { AwaitsEcho: true } entry)
+                return;
+            entry.AwaitsEcho = false;
+            echoes += _backlog.Count > 0 ? 1 : 0;
+        }
+    }
+
     /// <summary>Writes until cancelled.</summary>
     public Task RunAsync(CancellationToken cancellationToken) => _queue.RunAsync(WriteAsync, cancellationToken);
 
     private async ValueTask<WorkResult> WriteAsync(Key key, CancellationToken cancellationToken)
     {
+        _backlog.Remove(key);
         if (_entries.GetValueOrDefault(key) is not { IsAccepted: false } entry)
             return WorkResult.Done;
         if (entry.Write.Delay - queues.Time.GetElapsedTime(entry.SetAt) is { Ticks: > 0 } remaining)
             return WorkResult.RequeueAfter(remaining);
         try
         {
+            entry.AwaitsEcho = true;
             await entry.Write.SendAsync(api.Background, cancellationToken);
             entry.IsAccepted = true;
             return WorkResult.Done;
         }
         catch (KubernetesException e)
         {
+            entry.AwaitsEcho = false;
             // A 404 need not be final either: an API server that is starting does not know custom resources yet.
             if (e.Fault is ApiFault.Conflict or ApiFault.NotFound or ApiFault.AlreadyExists && ++entry.Conflicts <= ToleratedConflicts)
                 return WorkResult.RequeueAfter(s_watchTimeout);
@@ -90,6 +137,8 @@ public sealed class ObjectWriter(IKubernetesApi api, WorkQueues queues, string n
         public bool IsNeeded { get; set; } = true;
 
         public bool IsAccepted { get; set; }
+
+        public bool AwaitsEcho { get; set; }
 
         public int Conflicts { get; set; }
     }

@@ -108,6 +108,45 @@ public sealed class ObjectWriterTests
         Assert.Equal((count, 0), (world.Sent.Count, world.Status.Depth));
     });
 
+    [Fact]
+    public void Echoes_share_passes_during_a_backlog_but_other_changes_and_the_last_echo_do_not_wait() => SimulatedLoop.Run(async time =>
+    {
+        var (api, queues, log) = (new SimulatedKubernetesApi(ApiState.Start(time)), new WorkQueues(time), new CallbackLogger(_ => { }));
+        var (writer, passes) = (new ObjectWriter(api, queues, "test", "it can't be written", log), new ChangeSignal());
+        var informer = new Informer<NodeObject, NodeObject>(api, NodeObject.Resource, ObjectQuery.All, node => node, time, log);
+        for (var i = 0; i < 1_000; i++)
+            Put($"n{i}");
+        api.Before = (request, token) => Task.Delay(TimeSpan.FromMilliseconds(request.Verb == "PATCH" ? 80 : 0), time, token);
+
+        await TaskGroup.RunAsync(
+            token => [informer.RunAsync(token), writer.RunAsync(token), writer.ForwardChangesAsync(informer, passes, token), TestAsync()], default);
+
+        void Put(string name) => api.State.LoadText($$$"""{"apiVersion": "v1", "kind": "Node", "metadata": {"name": "{{{name}}}"}}""");
+
+        async Task TestAsync()
+        {
+            await Task.Delay(TimeSpan.FromSeconds(1), time);
+            foreach (var node in informer.Objects.Values)
+                writer.Set(ObjectWrite.Finalizer(NodeObject.Resource, node, "example.com/test", isSet: true));
+            Assert.Equal(0, await CountPassesAsync(() => Task.Delay(TimeSpan.FromSeconds(1), time)));
+
+            Put("other");
+            Assert.Equal(1, await CountPassesAsync(() => Task.CompletedTask));
+
+            Assert.InRange(await CountPassesAsync(() => informer.Changed.UntilAsync(
+                () => informer.Objects.Values.Count(node => node.Metadata.Finalizers is null) == 1, default)), 4, 5 + 2 * ObjectWriter.Workers);
+            Assert.Equal(0, await CountPassesAsync(() => Task.Delay(TimeSpan.FromSeconds(10), time)));
+        }
+
+        async Task<long> CountPassesAsync(Func<Task> wait)
+        {
+            var before = passes.Count;
+            await wait();
+            await Task.Delay(TimeSpan.FromMilliseconds(1), time);
+            return passes.Count - before;
+        }
+    }, TimeSpan.FromHours(1));
+
     private static void Play(Func<World, Task> test) => SimulatedLoop.Run(async time =>
     {
         var world = new World(time);

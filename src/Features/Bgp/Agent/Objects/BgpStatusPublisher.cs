@@ -12,9 +12,13 @@ internal sealed class BgpStatusPublisher(BgpObjectSource source, IKubernetesApi 
     private static readonly TimeSpan s_minInterval = TimeSpan.FromMilliseconds(500);
 
     private readonly ObjectWriter _writer = new(api, queues, "bgp-objects", "the status of a BGP object can't be written", log);
+    private readonly ChangeSignal _changed = new();
 
-    public Task RunAsync(CancellationToken cancellationToken) =>
-        TaskGroup.RunAsync(token => [_writer.RunAsync(token), source.Changed.SubscribeAsync(Plan, s_minInterval, queues.Time, token)], cancellationToken);
+    public Task RunAsync(CancellationToken cancellationToken) => TaskGroup.RunAsync(token =>
+    [
+        _writer.RunAsync(token), _changed.SubscribeAsync(Plan, s_minInterval, queues.Time, token), source.Changed.SubscribeAsync(_changed.Raise, token),
+        _writer.ForwardChangesAsync(source.PeerInformer, _changed, token), _writer.ForwardChangesAsync(source.AdvertisementInformer, _changed, token),
+    ], cancellationToken);
 
     private void Plan()
     {

@@ -12,21 +12,24 @@ namespace Fabric.Egress.Agent;
 /// <summary>Runs on the leader: requests IPs for the EgressAddress objects, and publishes their pod selectors in <see cref="Egresses"/>.</summary>
 public sealed class EgressClaimSource(LeaderTerm term, IKubernetesApi api, ILogger log) : IAddressClaimSource
 {
-    private readonly Informer<EgressAddressObject, EgressAddressObject> _objects =
-        new(api, EgressAddressObject.Resource, ObjectQuery.All, e => e, term.Time, log) { IsOptional = true };
+    private readonly Informer<EgressAddressObject, (EgressAddressObject Object, EgressClaim Claim)> _objects = new(
+        api, EgressAddressObject.Resource, ObjectQuery.All, e => (e, EgressAddressReader.Read(e, term.Settings.ClusterCidrs)), term.Time, log)
+    {
+        IsOptional = true,
+    };
 
     private readonly ClusterEntity<Egresses.State> _egresses = term.Entities.Get(Egresses.Stream);
     private readonly QuarantineTimer<EgressNumber, Egresses.NumberQuarantine> _quarantine = new(term.Time);
 
-    public IEnumerable<ClaimObject> Objects => _objects.Objects.Values.Select(e => new ClaimObject(Read(e), EgressAddressObject.Resource.ApiVersion,
-        (status, all) => EgressStatus.BuildPatch(e, status, all, term.Time.GetUtcNow()),
-        (client, patch, token) => client.PatchAsync(EgressAddressObject.Resource, null, e.Metadata.Name!, patch, "status", token)));
+    public IEnumerable<ClaimObject> Objects => _objects.Objects.Values.Select(e => new ClaimObject(e.Claim, EgressAddressObject.Resource.ApiVersion,
+        (status, all) => EgressStatus.BuildPatch(e.Object, status, all, term.Time.GetUtcNow()),
+        (client, patch, token) => client.PatchAsync(EgressAddressObject.Resource, null, e.Claim.Ref.Name, patch, "status", token)));
 
     public ImmutableArray<AddressClaim>? Claims(IReadOnlyList<AddressPoolObject> pools) => !_objects.HasSynced ? null
-        : [.. _objects.Objects.Values.Select(e => Read(e) with { Pools = [.. pools.Where(p => PoolMatches(p, e.Metadata)).Select(p => p.Metadata.Name!)] })];
+        : [.. _objects.Objects.Values.Select(e => e.Claim with { Pools = [.. pools.Where(p => PoolMatches(p, e.Object)).Select(p => p.Metadata.Name!)] })];
 
-    public Task RunAsync(ChangeSignal changed, CancellationToken cancellationToken) =>
-        TaskGroup.RunAsync(token => [_objects.RunAsync(token), _objects.Changed.ForwardAsync(changed, token)], cancellationToken);
+    public Task RunAsync(ObjectWriter writer, ChangeSignal changed, CancellationToken cancellationToken) =>
+        TaskGroup.RunAsync(token => [_objects.RunAsync(token), writer.ForwardChangesAsync(_objects, changed, token)], cancellationToken);
 
     /// <summary>Publishes the pod selectors before IPs are allocated or released, so that the pods of a deleted EgressAddress are not cut off.</summary>
     public async Task<TimeSpan?> PrepareAsync(ImmutableArray<AddressClaim> claims, Dictionary<string, string> refusals, CancellationToken cancellationToken)
@@ -61,9 +64,7 @@ public sealed class EgressClaimSource(LeaderTerm term, IKubernetesApi api, ILogg
         return retry ?? next;
     }
 
-    private EgressClaim Read(EgressAddressObject egress) => EgressAddressReader.Read(egress, term.Settings.ClusterCidrs);
-
     /// <summary>Whether a pool matches an EgressAddress. A pool that selects only Services does not.</summary>
-    private static bool PoolMatches(AddressPoolObject pool, ObjectMeta egress) =>
-        pool.Spec?.EgressSelector is { } selector ? selector.Matches(egress.Labels) : !AddressPoolReader.SelectsServices(pool);
+    private static bool PoolMatches(AddressPoolObject pool, EgressAddressObject egress) =>
+        pool.Spec?.EgressSelector is { } selector ? selector.Matches(egress.Metadata.Labels) : !AddressPoolReader.SelectsServices(pool);
 }

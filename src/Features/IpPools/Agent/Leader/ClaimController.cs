@@ -21,6 +21,8 @@ internal sealed class ClaimController
     private readonly QuarantineTimer<string, WaitingPod> _waiting;
     private readonly ObjectWriter _writer;
     private readonly ClaimPublisher _publisher;
+    private readonly ChangeSignal _objectsChanged = new();
+    private (long Changes, ImmutableSortedDictionary<ObjectKey, ObservedClaim> Objects)? _reported;
     private (object? State, long Changes) _reconciled;
 
     public ClaimController(LeaderTerm term, IKubernetesApi api, KnownNamespaces namespaces, PoolWatch pools, KubernetesLink kubernetes, WorkQueues queues,
@@ -44,12 +46,12 @@ internal sealed class ClaimController
 
     private Allocations State => _allocator.State;
 
-    private ChangeSignal[] Inputs => [_objects.Changed, _deletions.Changed, _namespaces.Changed, _pools.Changed];
+    private ChangeSignal[] Inputs => [_objectsChanged, _deletions.Changed, _namespaces.Changed, _pools.Changed];
 
     public Task WatchAsync(CancellationToken cancellationToken) => TaskGroup.RunAsync(token =>
     [
         _objects.RunAsync(token), _writer.RunAsync(token), _deletions.RunAsync(_objects, observed => observed.Object, token),
-        .. Inputs.Select(signal => signal.ForwardAsync(_term.Changed, token)),
+        _writer.ForwardChangesAsync(_objects, _objectsChanged, token), .. Inputs.Select(signal => signal.ForwardAsync(_term.Changed, token)),
     ], cancellationToken);
 
     /// <summary>The requests for specific addresses of a pool that is about to take effect.</summary>
@@ -70,10 +72,11 @@ internal sealed class ClaimController
     {
         if (_objects.IsKindMissing && !State.Claims.IsEmpty)
             _term.ReportFault($"the CustomResourceDefinition {PodIPClaimObject.Resource} is missing: apply it again. The claims keep their addresses");
-        var (objects, before, changes) = (_objects.Objects, State, Inputs.Sum(signal => signal.Count));
+        var (before, changes) = (State, Inputs.Sum(signal => signal.Count));
         var isUnchanged = ReferenceEquals(_reconciled.State, State) && _reconciled.Changes == changes;
         if (isUnchanged || _objects is not { HasSynced: true, Fault: null })
             return null;
+        var objects = ReportedObjects();
         var present = objects.Values.Select(observed => observed.Key).ToHashSet(StringComparer.Ordinal);
         var missing = State.Claims.Where(claim => !present.Contains(claim.Key)).ToList();
         // Without the definition, users can't apply their claims again.
@@ -93,6 +96,15 @@ internal sealed class ClaimController
         _reconciled = (next is null ? before : null, changes);
         // Run again at once if the state has changed: a command may have loaded other nodes' events, and a release may allow a pool's removal.
         return ReferenceEquals(before, State) ? next : TimeSpan.Zero;
+    }
+
+    /// <summary>The objects at their last reported change.</summary>
+    /// <remarks>With the latest ones, each pass of a burst would reserve a few more claims, and so cause the next pass.</remarks>
+    private ImmutableSortedDictionary<ObjectKey, ObservedClaim> ReportedObjects()
+    {
+        if (_reported?.Changes != _objectsChanged.Count)
+            _reported = (_objectsChanged.Count, _objects.Objects);
+        return _reported.Value.Objects;
     }
 
     private IpClaim? Find(ObservedClaim observed) => State.Claims.GetValueOrDefault(observed.Key);

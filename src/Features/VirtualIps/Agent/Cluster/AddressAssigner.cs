@@ -19,6 +19,9 @@ internal sealed class AddressAssigner(LeaderTerm term, bool ignoresExcludeLabel)
     private readonly ClusterEntity<ClusterAddresses.State> _addresses = term.Entities.Get(ClusterAddresses.Stream);
     private readonly ClusterEntity<AddressAssignments.State> _assignments = term.Entities.Get(AddressAssignments.Stream);
 
+    /// <summary>The inputs of the last pass that completed. Most of the leader's rounds have other causes, and need not read all addresses.</summary>
+    private (object?[] Objects, ImmutableSortedDictionary<NodeName, string?> Members, ClusterInterfaces Interfaces)? _synced;
+
     public ImmutableSortedDictionary<IpAddress, AddressAssignments.Assignment> Assignments => _assignments.State.ByAddress;
 
     /// <param name="observed">Null while the Kubernetes objects can't be read: each address then keeps its candidate nodes.</param>
@@ -32,12 +35,18 @@ internal sealed class AddressAssigner(LeaderTerm term, bool ignoresExcludeLabel)
             return loadRetry;
         term.Unresponsive.Update(term.Members);
         var (downAgents, next) = term.Unresponsive.FindTimedOut(AgentOutageTimeout);
-        var sync = BuildSync(observed, EligibleNodes([.. downAgents.Select(a => a.Node.Node)]));
+        var (members, interfaces) = (EligibleNodes([.. downAgents.Select(a => a.Node.Node)]), term.Interfaces);
+        object?[] inputs = [observed, term.Nodes?.Snapshot(), _addresses.State.Allocations, _assignments.State];
+        if (_synced is { } last && last.Objects.SequenceEqual(inputs, ReferenceEqualityComparer.Instance) && last.Members.SequenceEqual(members)
+            && last.Interfaces.IsSameAs(interfaces))
+            return next;
+        var sync = BuildSync(observed, members);
         while (s_assignments.Decide(_assignments.State, sync, term.Time.GetUtcNow()) is not Decision.Accepted { Events.IsEmpty: true })
         {
             if (term.RetryIfFailed(await _assignments.AskAsync(sync, cancellationToken)) is { } retry)
                 return retry;
         }
+        _synced = (inputs, members, interfaces);
         return next;
     }
 

@@ -3,6 +3,7 @@ using Fabric.Actors;
 using Fabric.Cluster;
 using Fabric.Messages;
 using static Fabric.Cluster.LeaderTerm;
+using ClaimStatuses = System.Collections.Immutable.ImmutableSortedDictionary<string, Fabric.VirtualIps.Agent.AddressClaimStatus>;
 
 namespace Fabric.VirtualIps.Agent;
 
@@ -14,6 +15,11 @@ public sealed class AddressController(LeaderTerm term, IAddressObjects? source, 
     private readonly ClusterEntity<ClusterAddresses.State> _addresses = term.Entities.Get(ClusterAddresses.Stream);
     private readonly QuarantineTimer<IpAddress, ClusterAddresses.AddressQuarantine> _quarantine = new(term.Time);
     private readonly AddressAssigner _assigner = new(term, ignoresExcludeLabel);
+
+    /// <summary>The last result for the claims, and its inputs. Most of the leader's rounds have other causes, and need not evaluate all claims.</summary>
+    private (AddressObservation Objects, ClusterAddresses.State State, Dictionary<string, string> Refused, ClaimStatuses Statuses)? _settled;
+
+    private AddressStatuses? _published;
 
     public ClusterEntity Entity => _addresses;
 
@@ -28,8 +34,10 @@ public sealed class AddressController(LeaderTerm term, IAddressObjects? source, 
     {
         var (statuses, retry) = source?.Snapshot() is { } objects ? await AllocateAsync(objects, cancellationToken) : default;
         retry = MinDelay(retry, await _assigner.AssignAsync(source?.Snapshot(), cancellationToken));
-        if (statuses is not null)
-            source!.SetDesiredStatus(statuses with { Assignments = _assigner.Assignments });
+        if (statuses is null || _published is { } last && ReferenceEquals(last.Claims, statuses.Claims) && last.Pools.SequenceEqual(statuses.Pools)
+            && ReferenceEquals(last.Assignments, _assigner.Assignments))
+            return retry;
+        source!.SetDesiredStatus(_published = statuses with { Assignments = _assigner.Assignments });
         return retry;
     }
 
@@ -47,18 +55,33 @@ public sealed class AddressController(LeaderTerm term, IAddressObjects? source, 
             return (null, poolsRetry);
         var refused = new Dictionary<string, string>(StringComparer.Ordinal);
         var prepareRetry = await source!.PrepareAsync(objects.Claims, refused, cancellationToken);
-        if (await ReleaseAsync(objects.Claims, cancellationToken) is { } releaseRetry)
+        var before = _addresses.State;
+        if (FindSettled(objects, refused) is null && await ReleaseAsync(objects.Claims, cancellationToken) is { } releaseRetry)
             return (null, releaseRetry);
         var (expired, next) = _quarantine.Update(_addresses.State.Quarantined, term.Settings.Quarantine);
         if (!expired.IsEmpty
             && term.RetryIfFailed(await _addresses.AskAsync(new ClusterAddresses.Command.EndQuarantine(expired), cancellationToken)) is { } retryAfter)
             return (null, retryAfter);
+        var (claims, retry) = FindSettled(objects, refused) is { } settled ? (settled, null) : await SettleAsync(objects, before, refused, cancellationToken);
+        var pools = verdicts.ToImmutableSortedDictionary(v => v.Pool.Ref.Uid, v => v.ToReport(_addresses.State), StringComparer.Ordinal);
+        return (new AddressStatuses(pools, claims), MinDelay(MinDelay(next, prepareRetry), retry));
+    }
+
+    private ClaimStatuses? FindSettled(AddressObservation objects, Dictionary<string, string> refused) =>
+        _settled is { } last && ReferenceEquals(last.Objects, objects) && ReferenceEquals(last.State, _addresses.State) && last.Refused.SequenceEqual(refused)
+            ? last.Statuses : null;
+
+    /// <param name="before">The state before this pass released addresses.</param>
+    /// <param name="refused">Why claims can't be served in spite of their addresses, by uid.</param>
+    private async Task<(ClaimStatuses Statuses, TimeSpan? Retry)> SettleAsync(
+        AddressObservation objects, ClusterAddresses.State before, Dictionary<string, string> refused, CancellationToken cancellationToken)
+    {
         var (refusals, retry) = await AllocateClaimsAsync(objects.Claims, cancellationToken);
         var allocations = AllocationsByUid();
-        var statuses = new AddressStatuses(
-            verdicts.ToImmutableSortedDictionary(v => v.Pool.Ref.Uid, v => v.ToReport(_addresses.State), StringComparer.Ordinal),
-            objects.Claims.Where(s => refusals.Contains(s.Ref.Uid)).ToImmutableSortedDictionary(s => s.Ref.Uid, StatusOf, StringComparer.Ordinal));
-        return (statuses, MinDelay(MinDelay(next, prepareRetry), retry));
+        var statuses = objects.Claims.Where(s => refusals.Contains(s.Ref.Uid)).ToImmutableSortedDictionary(s => s.Ref.Uid, StatusOf, StringComparer.Ordinal);
+        // If this pass has changed the state, the next one evaluates the claims once more.
+        _settled = retry is null ? (objects, before, refused, statuses) : null;
+        return (statuses, retry);
 
         AddressClaimStatus StatusOf(AddressClaim s) => Evaluate(s, allocations).DesiredStatus(
             [.. refusals[s.Ref.Uid].OfType<string>(), .. refused.TryGetValue(s.Ref.Uid, out var reason) ? [reason] : Array.Empty<string>()]);

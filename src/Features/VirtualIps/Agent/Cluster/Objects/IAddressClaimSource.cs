@@ -15,7 +15,8 @@ public interface IAddressClaimSource
     ImmutableArray<AddressClaim>? Claims(IReadOnlyList<AddressPoolObject> pools);
 
     /// <summary>Follows the objects until cancelled, and raises <paramref name="changed"/> after each change.</summary>
-    Task RunAsync(ChangeSignal changed, CancellationToken cancellationToken);
+    /// <param name="writer">Writes the objects' statuses; see <see cref="ObjectWriter.ForwardChangesAsync"/>.</param>
+    Task RunAsync(ObjectWriter writer, ChangeSignal changed, CancellationToken cancellationToken);
 
     /// <summary>Runs in each reconciliation pass before addresses are released and allocated, with the same claims, of all kinds.</summary>
     /// <param name="refusals">Receives why a claim can't be served, by its uid.</param>

@@ -49,7 +49,7 @@ public sealed class KubernetesAddressObjects(IKubernetesApi api, IEnumerable<IAd
         try
         {
             await TaskGroup.RunAsync(token => [_pools.RunAsync(token), _pools.Changed.ForwardAsync(Changed, token),
-                .. _sources.Select(s => s.RunAsync(Changed, token)), _writer.RunAsync(token)], cancellationToken);
+                .. _sources.Select(s => s.RunAsync(_writer, Changed, token)), _writer.RunAsync(token)], cancellationToken);
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {

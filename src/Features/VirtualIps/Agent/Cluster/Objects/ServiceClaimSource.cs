@@ -30,9 +30,9 @@ internal sealed class ServiceClaimSource(IKubernetesApi api, TimeProvider time, 
             }),
         ];
 
-    public Task RunAsync(ChangeSignal changed, CancellationToken cancellationToken) => TaskGroup.RunAsync(token =>
+    public Task RunAsync(ObjectWriter writer, ChangeSignal changed, CancellationToken cancellationToken) => TaskGroup.RunAsync(token =>
     [
-        _services.RunAsync(token), _services.Changed.ForwardAsync(changed, token),
+        _services.RunAsync(token), writer.ForwardChangesAsync(_services, changed, token),
         _endpoints.RunAsync(token), _endpoints.Changed.ForwardAsync(changed, token),
     ], cancellationToken);
 
