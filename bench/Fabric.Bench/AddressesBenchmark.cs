@@ -26,6 +26,8 @@ internal static class AddressesBenchmark
     {
         foreach (var services in Sizes)
             Choose(results, services);
+        // The first run compiles the code.
+        Give(new Results(), Sizes[0]);
         foreach (var services in Sizes)
             Give(results, services);
         foreach (var addresses in Sizes)
@@ -70,7 +72,6 @@ internal static class AddressesBenchmark
         var spent = Spend(() => Await(loop, () => objects.Served == services, what));
         Add(results, $"{what}: virtual time", "s", loop.Now.TotalSeconds);
         Add(results, $"{what}: processor time", "s", spent.TotalSeconds);
-        Add(results, $"{what}: processor time of a round", "ms", spent.TotalMilliseconds / objects.Answers);
         loop.RunFor(TimeSpan.FromSeconds(5));
         objects.Add();
         Add(results, $"one more than {services:n0}: processor time", "ms",
@@ -87,7 +88,7 @@ internal static class AddressesBenchmark
 
     private static void Move(Results results, int addresses)
     {
-        var (run, objects) = (new SimulationRun(1), new MadeUpAddresses(addresses));
+        var (run, objects) = (new SimulationRun(1), new MadeUpAddresses(0));
         var shape = ClusterShape.Draw(run, Nodes) with
         {
             RemovalAfter = null, LeaseDuration = TimeSpan.FromSeconds(10), NewStreams = ClusterStreamSettings.Default,
@@ -96,11 +97,13 @@ internal static class AddressesBenchmark
         var cluster = new SimulatedCluster(run, Nodes, 0, shape, overrides: services =>
             services.AddSingleton<IKubernetesLink>(objects).AddSingleton<Func<LeaderTerm, IAddressObjects?>>(_ => objects));
         new AgentContacts(run, cluster).Begin();
-        // Giving the addresses is measured above, and hurries here.
-        cluster.Store.Faults = new StoreFaults { SlowestWay = TimeSpan.FromMilliseconds(0.2) };
+        // An address stays on its node, so the Services must not come before the nodes.
+        Await(run.Loop, () => cluster.Machines.All(m => m.Agent.Core?.Readiness.Check().IsReady == true), $"{Nodes} nodes are ready");
+        run.Loop.RunFor(TimeSpan.FromSeconds(2));
+        for (var i = 0; i < addresses; i++)
+            objects.Add();
         Await(run.Loop, () => objects.Served == addresses && cluster.Answers.WhyNotAnswered() is null, $"{Nodes} nodes answer for {addresses:n0} addresses");
         var dead = cluster.Machines.First(m => m != cluster.Holder);
-        cluster.Store.Faults = StoreFaults.None;
         var (its, began) = (dead.Kernel.VirtualIps, run.Loop.Now);
         dead.PowerOff();
         while (cluster.Network.Holders() is var holders && !its.All(holders.Contains))

@@ -19,9 +19,6 @@ internal sealed class MadeUpAddresses(int services) : IKubernetesLink, IAddressO
     /// <summary>How many Services have an address in their status.</summary>
     public int Served { get; private set; }
 
-    /// <summary>How often the singletons have answered.</summary>
-    public int Answers { get; private set; }
-
     public ChangeSignal Changed { get; } = new();
 
     public string? Fault => null;
@@ -39,7 +36,6 @@ internal sealed class MadeUpAddresses(int services) : IKubernetesLink, IAddressO
 
     public void SetDesiredStatus(AddressStatuses statuses)
     {
-        Answers++;
         foreach (var (uid, answer) in statuses.Claims)
         {
             if (answer.Addresses is not { IsEmpty: false } addresses || !_services[uid].StatusAddresses.IsEmpty)
