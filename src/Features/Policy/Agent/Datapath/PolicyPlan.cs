@@ -169,8 +169,9 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
 
     private void PlanPods(NodeState state, HashSet<uint> changed, bool samePolicies)
     {
+        var outdated = new List<PlannedPod>();
         foreach (var attachment in _pods.Keys.Where(a => !state.Ports.ContainsKey(a)).ToArray())
-            RemovePod(attachment);
+            outdated.Add(TakePod(attachment));
         foreach (var (attachment, port) in state.Ports)
         {
             var network = port.IsDesired ? NetworkOf(port, state) : null;
@@ -180,7 +181,7 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
                     && ReferenceEquals(planned.ListeningPorts, _listeningPorts.GetValueOrDefault(attachment));
                 if (isSamePort && (samePolicies || planned.Policies == PoliciesOf(port, state) && !planned.Policies.Rules.Any(r => changed.Contains(r.Rule))))
                     continue;
-                RemovePod(attachment);
+                outdated.Add(TakePod(attachment));
             }
             if (network is not { } vni || PoliciesOf(port, state) is not { } policies)
                 continue;
@@ -191,12 +192,14 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
             _pods[attachment] = new PlannedPod(port.Request!, vni, policies, listening, parts);
             _flows.Add(parts);
         }
+        // Remove after adding, so that an unchanged flow is not recreated.
+        _flows.Remove(outdated.SelectMany(pod => pod.Parts));
     }
 
-    private void RemovePod(AttachmentId attachment)
+    private PlannedPod TakePod(AttachmentId attachment)
     {
-        _pods.Remove(attachment, out var gone);
-        _flows.Remove(gone!.Parts);
+        _pods.Remove(attachment, out var planned);
+        return planned!;
     }
 
     private (PolicyRule Rule, RulePosition Position)? PositionOf(uint rule) =>
