@@ -45,6 +45,7 @@ var benchmarks = new (string Name, bool NeedsLab, Func<Results, Task> Run)[]
     ("pools", true, results => IpPoolBenchmark.RunAsync(results, rounds)),
     ("flows", true, results => FlowBenchmark.RunAsync(results, Math.Max(1, rounds / 6))),
     ("policies", true, results => PolicyBenchmark.RunAsync(results, rounds)),
+    ("sync", true, results => SyncBenchmark.RunAsync(results, rounds)),
     ("dns", true, results => DnsBenchmark.RunAsync(results, Math.Max(1, rounds / 4))),
     ("lookups", true, results => LookupBenchmark.RunAsync(results, rounds)),
     ("services", true, results => ServiceBenchmark.RunAsync(results, rounds)),
