@@ -16,6 +16,9 @@ public sealed record KubernetesTarget(string Namespace = KubernetesTarget.Defaul
     /// <summary>The API connections that clients share; null if each client opens its own.</summary>
     public SharedApiConnections? Connections { get; init; }
 
+    /// <summary>The receive buffer of each connection, which limits a response's data in flight; null for the kernel's choice.</summary>
+    public int? ReceiveBufferBytes { get; init; }
+
     /// <summary>Formats the value for <c>--cluster-store</c>.</summary>
     public override string ToString()
     {

@@ -43,7 +43,7 @@ internal sealed class ApiAccess : IDisposable
         ServerName = string.IsNullOrEmpty(configuration.TlsServerName) ? null : configuration.TlsServerName;
         try
         {
-            Client = CreateClient(loaded);
+            Client = CreateClient(loaded, target.ReceiveBufferBytes);
             var configured = server is null ? Client.BaseUri : new Uri(configuredUrl);
             FirstHop = (ApiProxy.For(configured, loaded.ProxyUrl, Environment.GetEnvironmentVariable)?.Address ?? configured).IdnHost;
         }
@@ -98,7 +98,7 @@ internal sealed class ApiAccess : IDisposable
     /// <summary>Appends a path from the API's root to the server's URL, which may have a path itself.</summary>
     public Uri UrlOf(string path) => new(Client.BaseUri.GetLeftPart(UriPartial.Path).TrimEnd('/') + path);
 
-    private static k8s.Kubernetes CreateClient(KubernetesConfiguration loaded)
+    private static k8s.Kubernetes CreateClient(KubernetesConfiguration loaded, int? receiveBufferBytes)
     {
         var configuration = loaded.Client;
         // Each request has its own deadline, and a watch has none.
@@ -116,7 +116,7 @@ internal sealed class ApiAccess : IDisposable
             handler.ActivityHeadersPropagator = null;
             handler.ConnectTimeout = TimeSpan.FromSeconds(5);
             handler.PooledConnectionIdleTimeout = TimeSpan.FromSeconds(60);
-            handler.ConnectCallback = KeepAliveConnection.ConnectAsync;
+            handler.ConnectCallback = (context, token) => KeepAliveConnection.ConnectAsync(context, receiveBufferBytes, token);
             handler.SslOptions.ClientCertificateContext = loaded.Certificate;
             handler.Proxy = ApiProxy.For(new Uri(configuration.Host), loaded.ProxyUrl, Environment.GetEnvironmentVariable);
             handler.UseProxy = handler.Proxy is not null;

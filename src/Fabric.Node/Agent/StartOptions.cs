@@ -2,6 +2,7 @@ using Fabric.Agent.Features;
 using Fabric.Agent.Options;
 using Fabric.Cluster;
 using Fabric.Datapath;
+using Fabric.Entities;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 
@@ -10,6 +11,11 @@ namespace Fabric.Node.Agent;
 /// <summary>Resolves the startup options from explicit values and from values detected in the cluster.</summary>
 internal static class StartOptions
 {
+    /// <summary>
+    /// On the userspace datapath, the host's packets share a socket of about 90 packets with the tunnel's. A list of many objects would overflow it.
+    /// </summary>
+    private const int UserspaceReceiveBufferBytes = 16 << 10;
+
     /// <param name="errors">Receives a message for each error. If there is any, the result is null.</param>
     /// <exception cref="AgentException">
     /// The Kubernetes API is unavailable, and starting without it would use settings that differ from the cluster's.
@@ -44,7 +50,10 @@ internal static class StartOptions
                 ? new ClusterStoreUri.Kubernetes(ResolveTarget(store.Target)) : options.ClusterStore,
         };
 
-        KubernetesTarget ResolveTarget(KubernetesTarget configured) => IStartStep.LocateApi(configured, raw, time) with { Connections = connections };
+        KubernetesTarget ResolveTarget(KubernetesTarget configured) => IStartStep.LocateApi(configured, raw, time) with
+        {
+            Connections = connections, ReceiveBufferBytes = DatapathTypes.IsKernel(raw.Text("datapath-type")!) ? null : UserspaceReceiveBufferBytes,
+        };
     }
 
     /// <summary>Reads the configuration. It does not contact the server.</summary>
