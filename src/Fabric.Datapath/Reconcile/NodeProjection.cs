@@ -15,6 +15,7 @@ public sealed class NodeProjection(INodeJournal journal, EventCatalog catalog, H
     private long _snapshotOrdering;
     private long _lastSnapshotAttempt;
     private int _deferrals;
+    private bool _hasDeferredChange;
 
     public NodeState State { get; private set; } = NodeState.Initial;
 
@@ -172,7 +173,8 @@ public sealed class NodeProjection(INodeJournal journal, EventCatalog catalog, H
 
     private void RaiseChanged()
     {
-        if (_deferrals == 0)
+        _hasDeferredChange = _deferrals > 0;
+        if (!_hasDeferredChange)
             Changed?.Invoke();
     }
 
@@ -181,7 +183,8 @@ public sealed class NodeProjection(INodeJournal journal, EventCatalog catalog, H
         public void Dispose()
         {
             projection._deferrals--;
-            projection.RaiseChanged();
+            if (projection._hasDeferredChange)
+                projection.RaiseChanged();
         }
     }
 }

@@ -39,6 +39,8 @@ public sealed class SliceWriter<TSlice, TEvent>(
         if (_unconfirmed is { } unconfirmed && await AppendAsync(unconfirmed) is { } retryFault)
             return retryFault;
         await projection.RepeatLimiter.WaitAsync(source);
+        // A large change has many events, and the reconcilers would plan everything again after each.
+        using var deferral = projection.DeferChanged();
         foreach (var change in diff(State))
         {
             if (await AppendAsync(withSequenceNr(change, source, _lastSequenceNr + 1)) is { } fault)
