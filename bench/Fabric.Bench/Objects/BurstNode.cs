@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using Fabric.Cluster;
 using Fabric.Contracts;
 using Fabric.Entities;
 using Fabric.Kubernetes;

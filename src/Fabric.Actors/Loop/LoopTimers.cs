@@ -6,7 +6,7 @@ using System.Diagnostics;
 namespace Fabric.Actors;
 
 /// <summary>The timers of an <see cref="EventLoop"/>. Any thread may use them.</summary>
-/// <remarks>A timer of .NET reaches a loop through the timer thread and the thread pool. These wake-ups were a third of an idle agent's processor time.</remarks>
+/// <remarks>A timer of .NET reaches a loop through the timer thread and the thread pool. That costs an idle agent more than its work.</remarks>
 /// <param name="queue">The loop's work, and the monitor that guards it and the timers.</param>
 internal sealed class LoopTimers(Queue<(SendOrPostCallback Callback, object? State)> queue, TimeSpan resolution)
 {

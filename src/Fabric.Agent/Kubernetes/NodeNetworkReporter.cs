@@ -6,7 +6,6 @@ using Fabric.Agent.Options;
 using Fabric.Cluster;
 using Fabric.Cluster.Kubernetes;
 using Fabric.Kubernetes;
-using Fabric.Messages;
 using Microsoft.Extensions.Logging;
 
 namespace Fabric.Agent.Kubernetes;

@@ -31,7 +31,9 @@ public sealed class EventLoopTests
             using var second = Start("second", TimeSpan.Zero);
             moved.Change(TimeSpan.Zero, Timeout.InfiniteTimeSpan);
             stopped.Change(Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
-            await Task.Delay(TimeSpan.FromMilliseconds(1), EventLoop.SystemTime);
+            var lastFired = new TaskCompletionSource();
+            using var last = EventLoop.SystemTime.CreateTimer(_ => lastFired.SetResult(), null, TimeSpan.Zero, Timeout.InfiniteTimeSpan);
+            await lastFired.Task;
             Assert.False(disposedWhileQueued.Change(TimeSpan.Zero, Timeout.InfiniteTimeSpan));
             return names;
 

@@ -3,7 +3,6 @@ using Fabric.Actors;
 using Fabric.Agent.Base;
 using Fabric.Agent.Cluster;
 using Fabric.Agent.Kubernetes;
-using Fabric.Cluster;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
