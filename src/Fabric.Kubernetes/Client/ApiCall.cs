@@ -14,6 +14,9 @@ internal sealed record ApiCall(HttpMethod Method, string Path, Func<HttpContent>
     /// <summary>Whether the server may answer from its cache. Success then does not prove that it reaches etcd.</summary>
     public bool IsCached { get; init; }
 
+    /// <summary>Whether the response may be compressed. The API server does that above 128 KiB. A proxy might buffer a compressed watch.</summary>
+    public bool AcceptsGzip { get; init; }
+
     /// <summary>Equal for all retries of a request.</summary>
     public string Key => $"{Name} {Query?.LabelSelector} {Query?.FieldSelector}";
 }

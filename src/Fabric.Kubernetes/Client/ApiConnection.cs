@@ -126,6 +126,8 @@ internal sealed class ApiConnection : IDisposable
         using var message = new HttpRequestMessage(method, access.UrlOf(call.Path)) { Content = call.Body?.Invoke() };
         message.Headers.Host = access.ServerName;
         message.Headers.Accept.Add(new MediaTypeWithQualityHeaderValue("application/json"));
+        if (call.AcceptsGzip)
+            message.Headers.AcceptEncoding.Add(new StringWithQualityHeaderValue("gzip"));
         var mayBeSent = false;
         try
         {

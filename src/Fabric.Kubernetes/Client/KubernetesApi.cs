@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using System.IO.Compression;
 using System.Net.Http.Headers;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
@@ -218,14 +219,17 @@ public sealed class KubernetesApi : IKubernetesApi, IDisposable, IAsyncDisposabl
         try
         {
             await _rateLimiter.WaitAsync(linked.Token);
-            using var response = await _connection.SendAsync(call, linked.Token);
-            return await read(await response.Content.ReadAsStreamAsync(linked.Token), linked.Token);
+            using var response = await _connection.SendAsync(call with { AcceptsGzip = true }, linked.Token);
+            var body = await response.Content.ReadAsStreamAsync(linked.Token);
+            await using var decoded = response.Content.Headers.ContentEncoding.Contains("gzip") ? new GZipStream(body, CompressionMode.Decompress) : body;
+            return await read(decoded, linked.Token);
         }
         catch (OperationCanceledException) when (timeoutSource.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
         {
             throw new KubernetesException(request, ApiFault.Timeout, $"no answer within {RequestTimeout.TotalSeconds:0} s", method == HttpMethod.Get);
         }
-        catch (Exception e) when (e is IOException or HttpRequestException or JsonException or InvalidOperationException or KeyNotFoundException)
+        catch (Exception e) when (e is IOException or InvalidDataException or HttpRequestException or JsonException or InvalidOperationException
+            or KeyNotFoundException)
         {
             throw new KubernetesException(
                 request, ApiFault.Unreachable, $"the response for {kind} is truncated or invalid: {e.Message}", method == HttpMethod.Get, null, e);
