@@ -145,7 +145,7 @@ internal sealed class EvidenceRecorder(Func<CancellationToken, Task<FeatureJourn
         {
             return e.Message;
         }
-        // If this agent lags too, that is recorded anew.
+        // If this agent lags too, that gets a record of its own.
         if (((EvidenceState)_journal.State).Lag is { } previous)
             _lags.Insert(0, previous with { To = _lags.FirstOrDefault()?.From ?? queues.Time.GetUtcNow() });
         // The previous agent's faults stay active until they are checked again.
