@@ -21,6 +21,9 @@ public sealed class GatewayReconciler(IKernel kernel, NodeProjection projection,
 
     private static readonly TimeSpan RepairTimeout = TimeSpan.FromSeconds(5);
 
+    /// <summary>A pass writes the addresses of all peers. While many nodes join, passes are this far apart for each peer: 2 s with 5,000.</summary>
+    private static readonly TimeSpan PausePerPeer = TimeSpan.FromMicroseconds(400);
+
     private const int MaxListedRoutes = 5;
 
     private readonly AsyncSignal _wake = new();
@@ -110,7 +113,19 @@ public sealed class GatewayReconciler(IKernel kernel, NodeProjection projection,
                 pause = RetryDelay;
             await using var timer = time.CreateTimer(static self => ((GatewayReconciler)self!).Invalidate(), this, pause, Timeout.InfiniteTimeSpan);
             await _wake.WaitAsync(cancellationToken);
+            while (RemainingPause() is { } remaining)
+                await _wake.WaitAsync(remaining, time, cancellationToken);
         }
+    }
+
+    /// <summary>How long a change of only the peers still waits for more of them; null if a pass may begin.</summary>
+    private TimeSpan? RemainingPause()
+    {
+        if (_waiting.Count > 0 || _applied is not { } applied || ReferenceEquals(applied.Tunnels, projection.State.Tunnels))
+            return null;
+        var remaining = PausePerPeer * projection.State.Tunnels.Count - time.GetElapsedTime(applied.At);
+        var isPaused = remaining >= TimeSpan.FromMilliseconds(1) && projection.State.Bridge.Configured is { } bridge && IsUpToDateExceptPeers(bridge);
+        return isPaused ? remaining : null;
     }
 
     private async Task<bool> ReconcileAsync(BridgeEvent.BridgeConfigured bridge, CancellationToken cancellationToken)
@@ -128,8 +143,10 @@ public sealed class GatewayReconciler(IKernel kernel, NodeProjection projection,
         return failure is null;
     }
 
-    private bool IsUpToDate(BridgeEvent.BridgeConfigured bridge) => _applied is { } applied
-        && ReferenceEquals(applied.Bridge, bridge) && ReferenceEquals(applied.Tunnels, projection.State.Tunnels)
+    private bool IsUpToDate(BridgeEvent.BridgeConfigured bridge) =>
+        ReferenceEquals(_applied?.Tunnels, projection.State.Tunnels) && IsUpToDateExceptPeers(bridge);
+
+    private bool IsUpToDateExceptPeers(BridgeEvent.BridgeConfigured bridge) => _applied is { } applied && ReferenceEquals(applied.Bridge, bridge)
         && applied.Request.HostPorts.SequenceEqual(HostPorts()) && applied.Request.Features.SequenceEqual(FeatureSetups())
         && time.GetElapsedTime(applied.At) < ResyncInterval;
 
