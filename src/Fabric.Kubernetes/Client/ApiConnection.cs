@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.IO.Compression;
 using System.Net;
 using System.Net.Http.Headers;
 using System.Security.Authentication;
@@ -170,15 +171,25 @@ internal sealed class ApiConnection : IDisposable
             ? $" Check that {access.Source} has the server's CA, and that the certificate is valid for this address." : access.UnreachableHint);
     }
 
+    /// <summary>A response's body, which is decompressed while it is read.</summary>
+    public static async Task<Stream> OpenBodyAsync(HttpResponseMessage response, CancellationToken cancellationToken)
+    {
+        var body = await response.Content.ReadAsStreamAsync(cancellationToken);
+        return response.Content.Headers.ContentEncoding.Contains("gzip") ? new GZipStream(body, CompressionMode.Decompress) : body;
+    }
+
     private static async Task<KubernetesException> ReadFailureAsync(
         HttpResponseMessage response, ApiAccess access, HttpMethod method, string request, CancellationToken cancellationToken)
     {
         ApiStatus status;
         try
         {
-            status = ApiStatus.Parse(await response.Content.ReadAsByteArrayAsync(cancellationToken));
+            await using var body = await OpenBodyAsync(response, cancellationToken);
+            using var bytes = new MemoryStream();
+            await body.CopyToAsync(bytes, cancellationToken);
+            status = ApiStatus.Parse(bytes.ToArray());
         }
-        catch (Exception e) when (e is IOException or HttpRequestException)
+        catch (Exception e) when (e is IOException or InvalidDataException or HttpRequestException)
         {
             status = new ApiStatus();
         }

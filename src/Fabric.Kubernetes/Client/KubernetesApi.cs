@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using System.IO.Compression;
 using System.Net.Http.Headers;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
@@ -220,9 +219,8 @@ public sealed class KubernetesApi : IKubernetesApi, IDisposable, IAsyncDisposabl
         {
             await _rateLimiter.WaitAsync(linked.Token);
             using var response = await _connection.SendAsync(call with { AcceptsGzip = true }, linked.Token);
-            var body = await response.Content.ReadAsStreamAsync(linked.Token);
-            await using var decoded = response.Content.Headers.ContentEncoding.Contains("gzip") ? new GZipStream(body, CompressionMode.Decompress) : body;
-            return await read(decoded, linked.Token);
+            await using var body = await ApiConnection.OpenBodyAsync(response, linked.Token);
+            return await read(body, linked.Token);
         }
         catch (OperationCanceledException) when (timeoutSource.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
         {

@@ -6,7 +6,7 @@ using Fabric.Kubernetes;
 
 namespace Fabric.Cluster.Tests;
 
-/// <summary>Answers each request on loopback with the next text of its script, then closes; null: never answers.</summary>
+/// <summary>Answers each request on loopback with the next text of its script, then closes; null: never answers. A character is one byte.</summary>
 internal sealed class ScriptedServer : IDisposable
 {
     private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
@@ -77,7 +77,7 @@ internal sealed class ScriptedServer : IDisposable
             OnRequest(i);
             if (script[i] is not { } answer)
                 continue;
-            await client.GetStream().WriteAsync(Encoding.UTF8.GetBytes(answer));
+            await client.GetStream().WriteAsync(Encoding.Latin1.GetBytes(answer));
             if (answer != IdleWatch)
                 client.Client.Shutdown(SocketShutdown.Send);
         }

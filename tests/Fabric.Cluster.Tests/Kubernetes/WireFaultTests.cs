@@ -1,3 +1,5 @@
+using System.IO.Compression;
+using System.Text;
 using Fabric.Kubernetes;
 using Microsoft.Extensions.Time.Testing;
 using static Fabric.Cluster.Tests.ScriptedServer;
@@ -8,6 +10,8 @@ namespace Fabric.Cluster.Tests;
 public sealed class WireFaultTests
 {
     private const string Node = """{"metadata":{"name":"a","resourceVersion":"7"}}""";
+
+    private const string GzipHeader = "Content-Encoding: gzip\r\n";
 
     [Fact]
     public async Task A_write_refused_for_its_token_is_sent_again_with_the_rotated_one()
@@ -29,6 +33,36 @@ public sealed class WireFaultTests
         using var api = server.Open();
         var failure = await Assert.ThrowsAsync<KubernetesException>(() => CreateAsync(api));
         Assert.Equal((ApiFault.Unreachable, false), (failure.Fault, failure.HadNoEffect));
+    }
+
+    [Fact]
+    public async Task A_list_may_be_compressed()
+    {
+        using var server = new ScriptedServer(Answer("200 OK", Gzip($$"""{"metadata":{"resourceVersion":"7"},"items":[{{Node}}]}"""), GzipHeader));
+        using var api = server.Open();
+
+        var page = await api.ListAsync(NodeObject.Resource, ObjectQuery.All, 0, null, null, CancellationToken.None);
+
+        Assert.Equal("a", Assert.Single(page.Items).Metadata.Name);
+        Assert.Contains("Accept-Encoding: gzip", Assert.Single(server.Requests), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_response_that_only_claims_to_be_compressed_is_a_failed_request()
+    {
+        using var server = new ScriptedServer(Answer("201 Created", Node, GzipHeader));
+        using var api = server.Open();
+
+        Assert.False((await Assert.ThrowsAsync<KubernetesException>(() => CreateAsync(api))).HadNoEffect);
+    }
+
+    [Fact]
+    public async Task A_compressed_error_keeps_its_message()
+    {
+        using var server = new ScriptedServer(Answer("422 Unprocessable Entity", Gzip("""{"kind":"Status","message":"the name is too long"}"""), GzipHeader));
+        using var api = server.Open();
+
+        Assert.Contains("the name is too long", (await Assert.ThrowsAsync<KubernetesException>(() => CreateAsync(api))).Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -128,6 +162,14 @@ public sealed class WireFaultTests
     {
         var failure = Assert.Throws<KubernetesException>(() => Fabric.Kubernetes.KubernetesApi.Open(new KubernetesTarget(), TimeProvider.System));
         Assert.Contains("KUBERNETES_SERVICE_HOST", failure.Message, StringComparison.Ordinal);
+    }
+
+    private static string Gzip(string text)
+    {
+        using var bytes = new MemoryStream();
+        using (var gzip = new GZipStream(bytes, CompressionLevel.Fastest))
+            gzip.Write(Encoding.UTF8.GetBytes(text));
+        return Encoding.Latin1.GetString(bytes.ToArray());
     }
 
     private static Task<NodeObject> CreateAsync(Fabric.Kubernetes.KubernetesApi api) =>

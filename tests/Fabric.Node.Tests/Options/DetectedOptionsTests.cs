@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json;
 using Fabric.Agent.Options;
+using Fabric.Cluster;
 using Fabric.Kubernetes;
 using Fabric.Node.Agent;
 using Microsoft.Extensions.Time.Testing;
@@ -103,6 +104,23 @@ public sealed class DetectedOptionsTests : IDisposable
         Assert.Equal(3, errors.Count);
         Assert.Equal(
             "--service-cidr is auto, but that needs the Kubernetes API (--kubernetes): set it to kube-apiserver's --service-cluster-ip-range", errors[1]);
+    }
+
+    [Theory]
+    [InlineData("netdev", true)]
+    [InlineData("system", false)]
+    public async Task Only_the_userspace_datapath_limits_the_API_servers_data_in_flight(string datapath, bool isLimited)
+    {
+        Dictionary<string, string> flags = new()
+        {
+            ["state-dir"] = _folder.FullName, ["cluster-store"] = "kubernetes:", ["node-name"] = "node-a", ["datapath-type"] = datapath,
+        };
+        var raw = RawOptions.Merge(flags, new Dictionary<string, string>(), new Dictionary<string, string>(), "", []);
+
+        var options = await StartOptions.ReadAsync(raw, [], "host", _ => { }, new FakeTimeProvider(), default);
+
+        KubernetesTarget[] targets = [options!.Kubernetes!, ((ClusterStoreUri.Kubernetes)options.ClusterStore).Target];
+        Assert.All(targets, target => Assert.Equal(isLimited, target.ReceiveBufferBytes is not null));
     }
 
     private RawOptions Raw() => RawOptions.Merge(
