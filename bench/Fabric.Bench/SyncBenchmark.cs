@@ -83,7 +83,7 @@ internal static class SyncBenchmark
         var url = new Uri(client.BaseUri, $"/apis/networking.k8s.io/v1/namespaces/{KubernetesCluster.Namespace}/networkpolicies");
         foreach (var policy in policies)
         {
-                        using var request = new HttpRequestMessage(HttpMethod.Post, url) { Content = new StringContent(policy, Encoding.UTF8, "application/json") };
+            using var request = new HttpRequestMessage(HttpMethod.Post, url) { Content = new StringContent(policy, Encoding.UTF8, "application/json") };
             await (client.Credentials?.ProcessHttpRequestAsync(request, CancellationToken.None) ?? Task.CompletedTask);
             using var response = await client.HttpClient.SendAsync(request);
             response.EnsureSuccessStatusCode();

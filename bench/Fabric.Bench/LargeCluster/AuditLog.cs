@@ -40,6 +40,9 @@ internal sealed class AuditLog
     public int ListsOfAllPods(string agent, DateTimeOffset since) => Read().Count(r => r.User == agent && r.At >= since
         && r is { Verb: "list", Resource: "pods" } && r.Query["continue"] is null && r.Query["fieldSelector"] is null && r.Query["limit"] != "1");
 
+    /// <summary>Whether any agent has asked for a further page of a list since a moment.</summary>
+    public bool HasListedSince(DateTimeOffset since) => Read().Any(r => r.At >= since && r.Query["continue"] is not null);
+
     private IEnumerable<Request> Read() =>
         from entry in File.ReadAllText(_path).Split('\n').SkipLast(1).Select(line => JsonNode.Parse(line)!)
         group entry by (string?)entry["auditID"] into stages

@@ -74,6 +74,9 @@ internal sealed class LargeClusterBenchmark(Results results, LargeCluster cluste
     private async Task RestAsync()
     {
         var rest = Scale.Seconds(rounds * 5);
+        // On a slow machine, the leader and its successor may still be listing the pods.
+        var quiet = Scale.Seconds(10);
+        await Waiting.UntilAsync(() => !cluster.Audit.HasListedSince(DateTimeOffset.UtcNow - quiet), "all lists are read", quiet / 2);
         Results.Progress($"  at rest for {(Settled + rest).TotalSeconds:0} s");
         await Task.Delay(Settled);
         var (since, before) = (DateTimeOffset.UtcNow, Agents.Select(agent => agent.Node.Agent.ProcessorTime).ToArray());
