@@ -28,8 +28,11 @@ public sealed class KubernetesException(
     public bool IsTransient => Fault is ApiFault.Unreachable or ApiFault.Timeout or ApiFault.TooManyRequests or ApiFault.Unavailable
         or ApiFault.Internal;
 
-    /// <summary>The result for a work queue. After a transient failure the whole queue backs off, because other requests would fail too.</summary>
-    public WorkResult ToWorkResult() => WorkResult.Failed(new WorkFailure(Message) { Cause = Reason, RetryAfter = RetryAfter, AffectsAllItems = IsTransient });
+    /// <summary>Whether other requests would fail too. A broken webhook causes errors and timeouts only for the objects that it checks.</summary>
+    public bool IsOutage => IsSuppressed || Fault is ApiFault.Unreachable or ApiFault.TooManyRequests or ApiFault.Unavailable;
+
+    /// <summary>The result for a work queue. In an outage the whole queue backs off.</summary>
+    public WorkResult ToWorkResult() => WorkResult.Failed(new WorkFailure(Message) { Cause = Reason, RetryAfter = RetryAfter, AffectsAllItems = IsOutage });
 }
 
 /// <summary>

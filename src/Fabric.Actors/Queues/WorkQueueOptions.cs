@@ -7,6 +7,9 @@ public sealed record WorkQueueOptions(string Name)
     /// <summary>The start of the warning about a failure, such as "the status of a network can't be written". Null if the owner reports its failures.</summary>
     public string? Problem { get; init; }
 
+    /// <summary>Whether a failure that lasts also appears in the agent's status, with the <see cref="Problem"/>.</summary>
+    public bool IsProblemInStatus { get; init; }
+
     /// <summary>
     /// What the queue puts into effect, as a plural noun such as "network policies". The node lags while such work is overdue. Null if traffic does
     /// not depend on the queue.

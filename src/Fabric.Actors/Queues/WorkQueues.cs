@@ -32,7 +32,10 @@ public sealed class WorkQueues(TimeProvider time, Func<double>? jitter = null)
            let running = entry.Value.Running
            let longest = running.MaxBy(queue => queue.LongestWait)
            select new WorkQueueStatus(entry.Key, longest?.Options.Applies, running.Sum(queue => queue.Depth), longest?.LongestWait ?? TimeSpan.Zero,
-               longest?.Failure?.Message, entry.Value.Completed, entry.Value.Failures, entry.Value.TotalDelay),
+               longest?.Failure?.Message, entry.Value.Completed, entry.Value.Failures, entry.Value.TotalDelay)
+           {
+               Problem = longest is { Options.IsProblemInStatus: true } ? longest.Options.Problem : null,
+           },
     ];
 
     /// <summary>The queues of one name, and their counters.</summary>
@@ -66,4 +69,8 @@ public sealed class WorkQueues(TimeProvider time, Func<double>? jitter = null)
 /// <param name="Failure">Why an item backs off, or null.</param>
 /// <param name="TotalDelay">The sum of the times from adding an item to completing it.</param>
 public sealed record WorkQueueStatus(
-    string Name, string? Applies, int Depth, TimeSpan LongestWait, string? Failure, long Completed, long Failures, TimeSpan TotalDelay);
+    string Name, string? Applies, int Depth, TimeSpan LongestWait, string? Failure, long Completed, long Failures, TimeSpan TotalDelay)
+{
+    /// <summary>Null unless <see cref="WorkQueueOptions.IsProblemInStatus"/>.</summary>
+    public string? Problem { get; init; }
+}

@@ -204,13 +204,15 @@ internal sealed class ApiConnection : IDisposable
             { Reason: null, Code: 0 } => $"HTTP {(int)code} {response.ReasonPhrase}: {status.Message}",
             _ => status.Message,
         };
-        return new KubernetesException(request, fault, text + HintFor(fault, access), hadNoEffect, retryAfter > MaxRetryAfter ? MaxRetryAfter : retryAfter);
+        var delay = retryAfter > MaxRetryAfter ? MaxRetryAfter : retryAfter;
+        return new KubernetesException(request, fault, text + HintFor(fault, status, access), hadNoEffect, delay);
     }
 
-    private static string HintFor(ApiFault fault, ApiAccess access) => fault switch
+    private static string HintFor(ApiFault fault, ApiStatus status, ApiAccess access) => fault switch
     {
         ApiFault.Unauthorized => $" (401; credentials: {access.CredentialsSource})",
-        ApiFault.Forbidden => "; grant it in RBAC (docs/reference/rbac.md)",
+        // A webhook that denies a request usually gives no reason, and no role would help.
+        ApiFault.Forbidden when status.Reason is not null => "; grant it in RBAC (docs/reference/rbac.md)",
         _ => "",
     };
 

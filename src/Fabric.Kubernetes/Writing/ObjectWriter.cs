@@ -24,7 +24,9 @@ public sealed class ObjectWriter(IKubernetesApi api, WorkQueues queues, string n
     /// <summary>At the rate limit, a reconciler then makes about five passes while all its objects are written, however many they are.</summary>
     private static readonly TimeSpan s_echoDelayPerObject = TimeSpan.FromMilliseconds(2);
 
-    private readonly WorkQueue<Key> _queue = queues.Create<Key>(new WorkQueueOptions(name) { Problem = problem, Workers = Workers }, log);
+    private readonly WorkQueue<Key> _queue =
+        queues.Create<Key>(new WorkQueueOptions(name) { Problem = problem, IsProblemInStatus = true, Workers = Workers }, log);
+
     private readonly Dictionary<Key, Entry> _entries = [];
 
     /// <summary>The writes that wait for their first attempt.</summary>
@@ -121,8 +123,10 @@ public sealed class ObjectWriter(IKubernetesApi api, WorkQueues queues, string n
             // A 404 need not be final either: an API server that is starting does not know custom resources yet.
             if (e.Fault is ApiFault.Conflict or ApiFault.NotFound or ApiFault.AlreadyExists && ++entry.Conflicts <= ToleratedConflicts)
                 return WorkResult.RequeueAfter(s_watchTimeout);
+            if (e.IsOutage)
+                return e.ToWorkResult();
             // The text of a refusal names the object. A missing permission is still only one cause.
-            return e.IsTransient ? e.ToWorkResult() : WorkResult.Failed(new WorkFailure(e.Message) { Cause = $"{key.Kind} {key.Part} {e.Fault}" });
+            return WorkResult.Failed(new WorkFailure(e.Message) { Cause = $"{key.Kind} {key.Part} {e.Fault}", RetryAfter = e.RetryAfter });
         }
     }
 

@@ -67,6 +67,23 @@ public sealed class ObjectWriterTests
         Assert.Equal(0, world.Status.Depth);
     });
 
+    [Theory]
+    [InlineData(ApiFault.Internal)]
+    [InlineData(ApiFault.Timeout)]
+    public void Objects_whose_webhook_is_broken_hold_up_no_others(ApiFault fault) => Play(async world =>
+    {
+        world.Fault = name => name == "good" ? null : new KubernetesException($"PATCH {name}", fault, "failed calling webhook", hadNoEffect: false);
+        ObjectWrite[] failing = [.. Enumerable.Range(0, 50).Select(i => world.Write($"o{i}", "x"))];
+        world.Pass(failing);
+        await world.WaitAsync(100);
+
+        world.Pass([.. failing, world.Write("good", "x")]);
+        await world.WaitAsync(1);
+
+        Assert.Equal((1, "it can't be written"), (world.Status.Completed, world.Status.Problem));
+        Assert.Single(world.Lines);
+    });
+
     [Fact]
     public void Retry_after_holds_back_all_objects() => Play(async world =>
     {
@@ -171,7 +188,7 @@ public sealed class ObjectWriterTests
 
         public List<string> Lines { get; } = [];
 
-        public Func<string, KubernetesException>? Fault { get; set; }
+        public Func<string, KubernetesException?>? Fault { get; set; }
 
         public WorkQueueStatus Status => _queues.GetStatus().Single();
 
@@ -187,8 +204,8 @@ public sealed class ObjectWriterTests
         {
             Sent.Add($"{name} {content}");
             await Task.Delay(Latency, _queues.Time, token);
-            if (Fault is { } fault)
-                throw fault(name);
+            if (Fault?.Invoke(name) is { } fault)
+                throw fault;
         });
     }
 }
