@@ -332,7 +332,7 @@ internal sealed class OpenFlowChannel(
         }
         else if (time.GetElapsedTime(_echoSent) >= options.EchoInterval / 2)
         {
-            Close(new OpenFlowException(OpenFlowFailure.Disconnected, address, $"the switch has sent nothing for {silence}"));
+            Close(new OpenFlowException(OpenFlowFailure.Disconnected, address, $"the switch has sent nothing for {silence.TotalSeconds:0} s"));
         }
     }
 

@@ -18,8 +18,16 @@ internal sealed class EvidenceServer(
 {
     private const int PageSize = 500;
 
+    private const string UnstoredGap = "its newest connections are not stored yet, because Open vSwitch or conntrack answers slowly";
+
+    /// <summary>Half of what a client waits. A hung Open vSwitch blocks the flow records, and that is when the other evidence matters.</summary>
+    private static readonly TimeSpan s_trafficTimeout = TimeSpan.FromSeconds(5);
+
     /// <summary>Limits concurrent queries, because each loads its whole time range into memory.</summary>
     private readonly SemaphoreSlim _queries = new(2);
+
+    /// <summary>A flush of the flow records that has outlasted its timeout. Later queries don't wait for it again.</summary>
+    private volatile Task _overdueFlush = Task.CompletedTask;
 
     public IEnumerable<AdminRoute> Routes =>
     [
@@ -37,7 +45,11 @@ internal sealed class EvidenceServer(
             var query = EvidenceQuery.Parse(name => request[name], time.GetUtcNow());
             if (flush is not null)
                 await loop.RunAsync(flush);
-            await request.WriteAsync(await Task.Run(() => route.ReadAsync(reader.JournalPath, query, request.Aborted), request.Aborted), route.Json);
+            var isBehind = !_overdueFlush.IsCompleted;
+            var result = await Task.Run(() => route.ReadAsync(reader.JournalPath, query, request.Aborted), request.Aborted);
+            if (isBehind && result is NodeAttempts attempts && attempts with { Gaps = attempts.Gaps.Add(UnstoredGap) } is T withGap)
+                result = withGap;
+            await request.WriteAsync(result, route.Json);
         }
         catch (TrafficFilterException e)
         {
@@ -55,11 +67,26 @@ internal sealed class EvidenceServer(
 
     private async Task FlushAllAsync()
     {
-        await (traffic?.FlushAsync(CancellationToken.None) ?? Task.CompletedTask);
+        await FlushTrafficAsync();
         scanner.AddHost();
         await scanner.FlushAsync();
         await routes.FlushAsync();
         await recorder.FlushAsync();
+    }
+
+    private async Task FlushTrafficAsync()
+    {
+        if (traffic is null || !_overdueFlush.IsCompleted)
+            return;
+        var flush = traffic.FlushAsync(CancellationToken.None);
+        try
+        {
+            await flush.WaitAsync(s_trafficTimeout, time);
+        }
+        catch (TimeoutException) when (!flush.IsFaulted)
+        {
+            _overdueFlush = flush;
+        }
     }
 
     private async Task ListPodsAsync(AdminRequest request)
