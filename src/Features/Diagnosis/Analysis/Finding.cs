@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Fabric.FlowRecords;
 using Fabric.History;
+using Fabric.Policy;
 
 namespace Fabric.Diagnosis;
 
@@ -13,6 +14,9 @@ internal sealed record Finding(Cause Cause, string Reason, Period Period, Leg? L
 
     /// <summary>The description of the journal event that started the failure; null if it is unknown or already covered by <see cref="Changes"/>.</summary>
     public string? Origin { get; init; }
+
+    /// <summary>The NetworkPolicies that isolate the pod, if it fails because none of their rules allows the connection.</summary>
+    public ImmutableArray<PolicyRef> IsolatingPolicies { get; init; } = [];
 
     public ImmutableArray<string> Evidence { get; init; } = [];
 
@@ -55,9 +59,10 @@ internal sealed record Finding(Cause Cause, string Reason, Period Period, Leg? L
     };
 
     /// <summary>The changes that came just before a failure began.</summary>
-    public static ImmutableArray<ObjectChange> ChangesBefore(DateTimeOffset start, IEnumerable<ObjectChange> candidates) =>
+    /// <param name="lag">How long the node had been behind by then.</param>
+    public static ImmutableArray<ObjectChange> ChangesBefore(DateTimeOffset start, IEnumerable<ObjectChange> candidates, TimeSpan lag = default) =>
     [
-        .. candidates.Where(change => change.At - start < TimeSpan.FromSeconds(1) && start - change.At < 2 * Attempt.Tolerance)
+        .. candidates.Where(change => change.At - start < TimeSpan.FromSeconds(1) && start - change.At < 2 * Attempt.Tolerance + lag)
             .GroupBy(change => change.Object, (_, changes) => changes.MinBy(change => (change.At - start).Duration())!).OrderBy(change => change.At),
     ];
 }

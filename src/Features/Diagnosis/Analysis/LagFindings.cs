@@ -17,6 +17,10 @@ internal sealed class LagFindings(IReadOnlyDictionary<NodeName, NodeEvidence> ev
     public static string DescribeOngoing(LagRecord lag) =>
         $"it lags. Changes of {DiagnosisText.List(lag.Kinds)} since {Rfc3339TimeConverter.Text(lag.From)} are not in effect yet";
 
+    /// <summary>For how long one of a route's nodes had lagged at a moment. A change that took effect then may be that old.</summary>
+    public TimeSpan LagAt(ClientRoute route, DateTimeOffset moment) => route.Nodes.SelectMany(node => evidence.GetValueOrDefault(node)?.Lags ?? [])
+        .Where(lag => lag.Period.Contains(moment, Attempt.Tolerance)).Select(lag => moment - lag.From).Append(TimeSpan.Zero).Max();
+
     public void AddTo(ClientRoute route)
     {
         var lags = route.Nodes.Distinct().SelectMany(node => evidence.GetValueOrDefault(node)?.Lags ?? [], (node, lag) => (Node: node, Lag: lag)).ToList();

@@ -55,6 +55,7 @@ internal sealed class PolicyFindings(EvidenceSource source, IReadOnlyDictionary<
         return new Finding(Cause.Policy, reason, period, leg)
         {
             Changes = ChangesOf(route, leg, period, verdict, chain),
+            IsolatingPolicies = verdict.IsolatingPolicies,
             Evidence = [.. facts.OfType<string>()],
             Remedy = new PolicyRemedies(VisibleLabelsOf).Suggest(route, leg, dropped, targetDenial, clientHost),
         };
@@ -76,14 +77,16 @@ internal sealed class PolicyFindings(EvidenceSource source, IReadOnlyDictionary<
     /// <summary>The objects that the journal names as the cause; otherwise any that the verdict depends on. For a new pod, those may be old.</summary>
     private ImmutableArray<ObjectChange> ChangesOf(ClientRoute route, Leg? leg, Period period, PolicyVerdict verdict, CauseChain? chain)
     {
-        var recent = Finding.ChangesBefore(period.From, evidence.Values.SelectMany(node => node.Changes).Concat(route.Service?.Changes ?? []));
+        var lag = new LagFindings(evidence).LagAt(route, period.From);
+        var recent = Finding.ChangesBefore(period.From, evidence.Values.SelectMany(node => node.Changes).Concat(route.Service?.Changes ?? []), lag);
         var named = recent.RemoveAll(change => chain?.Links.Any(link => link.Text.Contains($"{change.Object} ", StringComparison.Ordinal)) != true);
         string[] involved =
         [
             .. verdict.IsolatingPolicies.Select(policy => $"{policy}"), $"{verdict.Rule?.Policy}", $"Pod {route.Client.Pod}", $"Pod {leg?.Target.Pod}",
             $"Namespace {route.Client.Namespace}", $"Namespace {leg?.Target.Namespace}", $"Service {route.Service?.Versions[^1].Service.Key}",
         ];
-        var causes = named.IsEmpty ? recent.RemoveAll(change => !involved.Contains(change.Object)) : named;
+        // After a lag, many changes take effect at once, and the journal names only the last that touched the flow.
+        var causes = recent.RemoveAll(change => !named.Contains(change) && (!named.IsEmpty && lag == TimeSpan.Zero || !involved.Contains(change.Object)));
         return causes.IsEmpty && BeginsWithPod(route, leg, period) ? LastChangesOf(verdict, period.From) : causes;
     }
 

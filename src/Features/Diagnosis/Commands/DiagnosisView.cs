@@ -5,7 +5,7 @@ namespace Fabric.Diagnosis;
 /// <summary>Prints a diagnosis: the summary, then the causing change, the evidence and the remedy.</summary>
 internal static class DiagnosisView
 {
-    private const int MaxIncidents = 10;
+    private const int MaxIncidents = 10, MaxChanges = 5;
 
     /// <param name="isSurvey">Whether the incidents are of different connections.</param>
     public static void Write(DiagnosisResult result, bool isSurvey, bool isVerbose, TextOutput output)
@@ -23,7 +23,7 @@ internal static class DiagnosisView
             yield return "";
             if (index > 0 || !result.SummaryCoversFirstIncident)
                 yield return $"{(incident.To is not null ? "Earlier: " : isSurvey ? "" : "Also: ")}✗ {incident.PeriodText}: {incident.Reason}.";
-            foreach (var line in (!isSurvey ? [] : isVerbose ? incident.Connections : incident.FirstConnections).Concat(Details(incident)))
+            foreach (var line in (!isSurvey ? [] : isVerbose ? incident.Connections : incident.FirstConnections).Concat(Details(incident, isVerbose)))
                 yield return $"  {line}";
         }
         if (incidents.Length > maxIncidents)
@@ -42,9 +42,11 @@ internal static class DiagnosisView
             yield return line;
     }
 
-    private static IEnumerable<string> Details(Incident incident) =>
+    private static IEnumerable<string> Details(Incident incident, bool isVerbose) =>
     [
-        .. incident.Changes.SelectMany(change => change.Fields.Select(field => $"          {field}").Prepend($"{DiagnosisText.Time(change.At)}  {change}")),
+        .. incident.Changes.Take(isVerbose ? int.MaxValue : MaxChanges)
+            .SelectMany(change => change.Fields.Select(field => $"          {field}").Prepend($"{DiagnosisText.Time(change.At)}  {change}")),
+        .. !isVerbose && incident.Changes.Length - MaxChanges is > 0 and var more ? [$"… and {more} more changes"] : Array.Empty<string>(),
         .. incident.Evidence,
         .. incident.LikelyCause is { } inference ? [$"Likely cause: {inference}"] : Array.Empty<string>(),
         .. incident.From is null && incident.Changes.IsEmpty ? ["An earlier --since shows when it began."] : Array.Empty<string>(),

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Fabric.FlowRecords;
 
 namespace Fabric.Diagnosis;
@@ -13,11 +14,25 @@ internal static class Incidents
     ];
 
     public static IEnumerable<RouteFinding> FindingsOf(IEnumerable<RoutePlan> plans) =>
-        from plan in plans from route in plan.Routes from finding in route.Findings select new RouteFinding(plan, route, finding);
+        from plan in plans from route in plan.Routes from finding in WithLatestReasons(route.Findings) select new RouteFinding(plan, route, finding);
 
     /// <returns>The findings of each incident, oldest first.</returns>
     public static IEnumerable<List<RouteFinding>> Group(IEnumerable<RouteFinding> findings) =>
         findings.GroupBy(part => (part.Finding.Cause, part.Finding.Reason)).SelectMany(GroupOverlapping).Where(IsReportable);
+
+    /// <summary>A denial is one incident while other policies come and go beside those that cause it. Its findings get the last one's reason.</summary>
+    private static IEnumerable<Finding> WithLatestReasons(List<Finding> findings)
+    {
+        var (following, reasons) = (new Dictionary<(Leg?, DateTimeOffset), Finding>(), new Dictionary<Finding, string>(ReferenceEqualityComparer.Instance));
+        foreach (var denial in findings.Where(finding => !finding.IsolatingPolicies.IsEmpty).OrderByDescending(finding => finding.Period.From))
+        {
+            var next = following.GetValueOrDefault((denial.Leg, denial.Period.To));
+            reasons[denial] = next is not null && next.IsolatingPolicies.Intersect(denial.IsolatingPolicies).Any() ? reasons[next] : denial.Reason;
+            following[(denial.Leg, denial.Period.From)] = denial;
+        }
+        return findings.Select(finding => reasons.GetValueOrDefault(finding, finding.Reason) is var reason && reason != finding.Reason
+            ? finding with { Reason = reason } : finding);
+    }
 
     private static IEnumerable<List<RouteFinding>> GroupOverlapping(IEnumerable<RouteFinding> parts)
     {
@@ -55,12 +70,23 @@ internal static class Incidents
         ];
         return new Incident(latest.Finding.Cause, latest.Finding.Reason, period.From < since ? null : period.From, period.IsOpen ? null : period.To, attempts,
             [.. parts.Select(p => $"{p.Plan.Connection.Source.Name} → {p.Plan.Connection.Target.Name} ({p.Route.PortName})").Distinct()],
-            parts[0].Finding.Changes, [.. evidence.OfType<string>()], period.IsOpen ? latest.Finding.Remedy : null)
+            ChangesOf(parts), [.. evidence.OfType<string>()], period.IsOpen ? latest.Finding.Remedy : null)
         {
             LikelyCause = latest.Finding.LikelyCause,
             HadAttempts = attempts > 0 || LiesBetweenFailures(parts, period),
             LastFailure = parts.SelectMany(part => part.Finding.Failures).Max(failure => (DateTimeOffset?)failure.Time),
         };
+    }
+
+    /// <summary>The changes with which it began. If their objects went back and forth during it, also the changes that came last.</summary>
+    private static ImmutableArray<ObjectChange> ChangesOf(List<RouteFinding> parts)
+    {
+        var first = parts[0].Finding.Changes;
+        return [.. first, .. parts[^1].Finding.Changes.Where(last => first.Any(change => IsFollowedBy(change, last)))];
+
+        // Two nodes record the same change at slightly different times.
+        static bool IsFollowedBy(ObjectChange earlier, ObjectChange later) =>
+            earlier.Object == later.Object && earlier.At < later.At && (earlier.Action != later.Action || !earlier.Fields.SequenceEqual(later.Fields));
     }
 
     /// <summary>

@@ -74,6 +74,30 @@ public sealed class RecordedIncidentTests : RecordedIncidentTestBase
         async Task<string> AnswerAsync(params string[] target) => (await AskAsync(["deploy/web", .. target, "-o", "json", "--no-confirm"])).Stdout;
     }
 
+    [Fact]
+    public async Task A_denial_began_with_the_first_policy_that_isolates_the_pod()
+    {
+        await IsolateAsync(NodeA, Client, PolicyDirection.Egress);
+        await IsolateAsync(NodeA, Client, PolicyDirection.Egress, new PolicyRef("NetworkPolicy", "shop", "later"));
+        Attempt(TrafficOutcome.Unanswered, NodeA);
+
+        Assert.Equal("fails, policy 02:01- 3", await DiagnoseAsync());
+    }
+
+    [Fact]
+    public async Task A_denial_that_begins_when_a_node_catches_up_names_the_changes_from_its_lag()
+    {
+        Clock.Pass(TimeSpan.FromMinutes(1));
+        var began = Clock.Now;
+        ImmutableArray<ObjectChange> changes = [new(began, $"Pod shop/{Client}", ObjectChange.Changed, [new("metadata.labels.app", "web", "shop")])];
+        Clock.Pass(TimeSpan.FromSeconds(30));
+        await IsolateAsync(NodeA, Client, PolicyDirection.Egress);
+        await RecordAsync(EvidenceRecorded.Empty with { Changes = changes, Lags = [new LagRecord(began, ["flows"]) with { To = Clock.Now }] });
+        Attempt(TrafficOutcome.Unanswered, NodeA);
+
+        Assert.Contains("metadata.labels.app: web → shop", (await AskAsync("deploy/web", "sts/db", "--no-confirm")).Stdout, StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData(TrafficOutcome.Refused, true, "refused")]
     [InlineData(TrafficOutcome.Unreachable, true, "unreachable")]
@@ -301,13 +325,13 @@ public sealed class RecordedIncidentTests : RecordedIncidentTestBase
         new("shop", "db-1", "db", [new PortRecord("", PortRange.Tcp, 5432)], [new(endpoint, EndpointState.Ready)]);
 
     /// <summary>A minute later, by a policy that is named after the direction.</summary>
-    private async Task IsolateAsync(WrittenNode node, string pod, PolicyDirection direction)
+    private async Task IsolateAsync(WrittenNode node, string pod, PolicyDirection direction, params PolicyRef[] further)
     {
         Clock.Pass(TimeSpan.FromMinutes(1));
         var (policy, isIngress) = (new PolicyRef("NetworkPolicy", "shop", EnumNames.Of(direction)), direction == PolicyDirection.Ingress);
         var isolated = new PodPolicies("shop", pod, null, AwaitsPolicies: false, isIngress, !isIngress, [])
         {
-            IngressPolicies = isIngress ? [policy] : [], EgressPolicies = isIngress ? [] : [policy],
+            IngressPolicies = isIngress ? [policy, .. further] : [], EgressPolicies = isIngress ? [] : [policy, .. further],
         };
         await node.ChangePoliciesAsync(new PoliciesChanged($"{policy} changed", [], [], [], [], [isolated], []));
     }
