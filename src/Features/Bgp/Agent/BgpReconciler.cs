@@ -144,7 +144,8 @@ internal sealed class BgpReconciler(BgpInputReader inputs, IBgpSpeaker speaker, 
         var unselected = _planned?.Plan.Unadvertised is not [_, ..] addresses ? null
             : $"no BGPAdvertisement selects {string.Join(", ", addresses.Take(MaxListed))}"
             + $"{(addresses.Length > MaxListed ? $" and {addresses.Length - MaxListed} more" : "")}: check the advertisements' addressPools and selectors";
-        if (unselected is not null && unselected != UnadvertisedWarning)
+        // The list changes with every new Service. The status has the current one.
+        if (unselected is not null && UnadvertisedWarning is null)
             log.LogWarning("BGP: {Problem}", unselected);
         UnadvertisedWarning = unselected;
     }
