@@ -922,7 +922,8 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               node:
-                description: The node that announces them.
+                description: The node that announces them, or two with a comma if
+                  each has one IP family.
                 type: string
               observedGeneration:
                 format: int64

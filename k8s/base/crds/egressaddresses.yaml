@@ -102,7 +102,7 @@ spec:
                   items: {type: string}
                 node:
                   type: string
-                  description: The node that announces them.
+                  description: The node that announces them, or two with a comma if each has one IP family.
                 conditions:
                   type: array
                   description: The condition Ready. If it is False, its message names the cause and the remedy.
