@@ -1,4 +1,6 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
 
@@ -19,7 +21,7 @@ public sealed unsafe partial class SqliteLibrary
     private const uint CloseOnExec = 1;
     private const int ConfigMemoryStatistics = 9;
 
-    private static readonly Lazy<SqliteLibrary> s_current = new(LoadAndRegister);
+    private static readonly Lazy<SqliteLibrary> s_current = new(LoadEmbedded);
 
     private readonly int _version;
     private readonly string? _failure;
@@ -67,13 +69,15 @@ public sealed unsafe partial class SqliteLibrary
     /// <summary>Whether a version has the fix for the WAL-reset bug, which was backported to 3.44 and 3.50.</summary>
     internal static bool HasWalResetFix(int version) => version is >= 3_051_003 or >= 3_050_007 and < 3_051_000 or >= 3_044_006 and < 3_045_000;
 
-    private static SqliteLibrary LoadAndRegister()
+    [ModuleInitializer]
+    [SuppressMessage("Usage", "CA2255", Justification = "The optimizing JIT binds some imports when it compiles their caller, before any connection is open.")]
+    internal static void Register() =>
+        NativeLibrary.SetDllImportResolver(typeof(SqliteLibrary).Assembly, (name, _, _) => name == Name ? Current.Handle : 0);
+
+    private static SqliteLibrary LoadEmbedded()
     {
-        var assembly = typeof(SqliteLibrary).Assembly;
-        using var embedded = assembly.GetManifestResourceStream(EmbeddedLibrary)!;
-        var library = Load(embedded);
-        NativeLibrary.SetDllImportResolver(assembly, (name, _, _) => name == Name ? library.Handle : 0);
-        return library;
+        using var embedded = typeof(SqliteLibrary).Assembly.GetManifestResourceStream(EmbeddedLibrary)!;
+        return Load(embedded);
     }
 
     // Loads the library from a file in memory. So a single-file program needs no directory to unpack it to, which may be read-only, shared or full.
