@@ -19,8 +19,13 @@ public sealed class DnsIndex(DnsState state, NodeState node)
     private IEnumerable<AttachmentId> AttachmentsOf(TrafficEnd pod)
     {
         var withName = _pods[$"{pod}"];
-        var withAddress = withName
-            .Where(attachment => node.Ports.GetValueOrDefault(attachment)?.Addresses.Any(a => a.Address == pod.Address) == true).ToArray();
-        return withAddress.Length > 0 ? withAddress : withName.Where(attachment => node.Ports.GetValueOrDefault(attachment) is not { IsDesired: true });
+        var withAddress = withName.Where(HasAddress).ToArray();
+        if (withAddress.Length > 0)
+            return withAddress;
+        var gone = withName.Where(attachment => node.Ports.GetValueOrDefault(attachment) is not { IsDesired: true }).ToArray();
+        // A running pod that has got no answer yet is not among the pods with answers.
+        return gone.Length > 0 && node.Ports.Any(port => port.Value.IsDesired && HasAddress(port.Key)) ? [] : gone;
+
+        bool HasAddress(AttachmentId attachment) => node.Ports.GetValueOrDefault(attachment)?.Addresses.Any(a => a.Address == pod.Address) == true;
     }
 }
