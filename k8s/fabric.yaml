@@ -2424,6 +2424,20 @@ rules:
   verbs:
   - patch
 - apiGroups:
+  - apps
+  resources:
+  - deployments
+  - statefulsets
+  - daemonsets
+  verbs:
+  - list
+- apiGroups:
+  - batch
+  resources:
+  - cronjobs
+  verbs:
+  - list
+- apiGroups:
   - ""
   resources:
   - namespaces

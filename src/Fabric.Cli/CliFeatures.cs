@@ -12,6 +12,7 @@ using Fabric.Policy;
 using Fabric.Routing;
 using Fabric.Services;
 using Fabric.VirtualIps;
+using Fabric.WhatIf;
 
 namespace Fabric.Cli;
 
@@ -32,6 +33,7 @@ public static class CliFeatures
         EncryptionFeature.ForCommandLine(),
         FlowRecordsFeature.ForCommandLine(),
         DiagnosisFeature.ForCommandLine(),
+        WhatIfFeature.ForCommandLine(),
         ArchiveFeature.ForCommandLine(),
         CompatibilityFeature.ForCommandLine(),
     ]);

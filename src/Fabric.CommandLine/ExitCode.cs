@@ -13,7 +13,7 @@ public static class ExitCode
     /// <summary>The agent or the cluster did not respond.</summary>
     public const int Unreachable = 3;
 
-    /// <summary>The tested policies would block connections.</summary>
+    /// <summary>The tested change would break connections.</summary>
     public const int WouldBlock = 4;
 
     /// <summary>Interrupted by Ctrl-C. Follows the shell convention: 128 + SIGINT.</summary>

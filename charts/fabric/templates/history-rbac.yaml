@@ -10,7 +10,7 @@ rules:
     resources: [questions/proxy]
     verbs: [create]
 ---
-# For the whole cluster and the web UI, with a ClusterRoleBinding. Only policy test needs create, and it changes nothing.
+# For the whole cluster and the web UI, with a ClusterRoleBinding. Only what-if and policy test need create, and they change nothing.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

@@ -32,6 +32,13 @@ rules:
   - apiGroups: [""]
     resources: [pods/status]
     verbs: [patch]
+  # The workloads' selectors and pod templates, only while fabric what-if evaluates a change.
+  - apiGroups: [apps]
+    resources: [deployments, statefulsets, daemonsets]
+    verbs: [list]
+  - apiGroups: [batch]
+    resources: [cronjobs]
+    verbs: [list]
   # Policies, and the labels that they select by.
   - apiGroups: [""]
     resources: [namespaces]

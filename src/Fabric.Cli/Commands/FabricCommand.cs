@@ -101,7 +101,7 @@ internal static class FabricCommand
             Shows the state and the history of a Fabric node, removes nodes from the cluster, and creates virtual networks.
 
             Exit codes: 0 success, 1 the result is negative, 2 wrong usage, 3 the agent or Open vSwitch can't be reached,
-            4 tested policies would cut connections.
+            4 a tested change would break connections.
             """)
         {
             common.AdminSocket,

@@ -140,4 +140,9 @@ public sealed class HistoryOptions
         : throw new CommandException(ExitCode.Usage, EventBound.IsAmbiguousDate(text)
             ? $"{option} '{text}' could be two different dates: write the year first, as in 2026-05-04"
             : $"{option} '{text}' is not a time: write 02:55, -10m (s, m, h, d), \"2026-05-04 03:02\", yesterday, 2026-05-04T03:02:01Z, or an event's number such as #1234");
+
+    /// <exception cref="CommandException">The option's value is not a time.</exception>
+    public static DateTimeOffset? ParseTime(ParseResult parsed, Option<string?> option) =>
+        ParseBound(parsed.GetValue(option), option.Name, DateTimeOffset.UtcNow) is not { } bound ? null
+        : bound.Time ?? throw new CommandException(ExitCode.Usage, $"{option.Name} {bound} is the number of an event in one journal: give a time");
 }

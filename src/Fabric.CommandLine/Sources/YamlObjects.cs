@@ -7,18 +7,18 @@ namespace Fabric.CommandLine.Sources;
 /// <summary>Reads the objects of a manifest as kubectl does: YAML or JSON, several documents, and lists of objects.</summary>
 public static class YamlObjects
 {
-    /// <returns>Each object, with the 1-based number of its document.</returns>
+    /// <returns>Each object, with the 1-based numbers of its document and of that document's first line.</returns>
     /// <exception cref="FormatException">The text is not valid YAML, or a document is not an object; the message gives the position.</exception>
-    public static IEnumerable<(int Document, JsonElement Object)> Read(string text)
+    public static IEnumerable<(int Document, JsonElement Object, long Line)> Read(string text)
     {
         foreach (var (index, document) in YamlInput.Load(text).Index())
         {
-            if (document.RootNode is YamlScalarNode { Value: null or "" })
+            if (document.RootNode is YamlScalarNode { Value: null or "" or "null" or "~" })
                 continue;
             if (document.RootNode is not YamlMappingNode)
                 throw YamlJson.ErrorAt(document.RootNode, "a document must be an object with apiVersion, kind and metadata");
             foreach (var o in ObjectsIn(YamlJson.Convert(document.RootNode)))
-                yield return (index + 1, o);
+                yield return (index + 1, o, document.RootNode.Start.Line);
         }
     }
 
@@ -30,6 +30,6 @@ public static class YamlObjects
     private static IEnumerable<JsonElement> ObjectsIn(JsonElement o) =>
         o.TryGetProperty("kind", out var kind) && kind.ValueKind == JsonValueKind.String && kind.GetString()!.EndsWith("List", StringComparison.Ordinal)
         && o.TryGetProperty("items", out var items) && items.ValueKind == JsonValueKind.Array
-            ? items.EnumerateArray()
+            ? items.EnumerateArray().SelectMany(item => item.ValueKind == JsonValueKind.Object ? ObjectsIn(item) : [item])
             : [o];
 }

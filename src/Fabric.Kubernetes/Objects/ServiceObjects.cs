@@ -35,7 +35,9 @@ public sealed record ServiceSpec(
     string? LoadBalancerClass = null,
     string? LoadBalancerIP = null,
     ImmutableSortedDictionary<string, string>? Selector = null,
-    string? ExternalName = null);
+    string? ExternalName = null,
+    string? ClusterIP = null,
+    string? IpFamilyPolicy = null);
 
 /// <param name="Name">May be null if the Service has only one port.</param>
 /// <param name="Protocol">TCP, UDP or SCTP; null: TCP.</param>

@@ -20,6 +20,7 @@ using Fabric.Policy.Agent;
 using Fabric.Routing.Agent;
 using Fabric.Services.Agent;
 using Fabric.VirtualIps.Agent;
+using Fabric.WhatIf.Agent;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Fabric.Node.Agent;
@@ -41,6 +42,7 @@ public static class AgentFeatures
         EncryptionAgentFeature.ForAgent(),
         FlowRecordsAgentFeature.ForAgent(),
         DiagnosisAgentFeature.ForAgent(),
+        WhatIfAgentFeature.ForAgent(),
         ArchiveAgentFeature.ForAgent(),
         CompatibilityAgentFeature.ForAgent(),
     ]);

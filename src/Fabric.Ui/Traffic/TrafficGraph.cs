@@ -20,6 +20,9 @@ public sealed record TrafficEdge(
     public long Failed { get; init; }
 }
 
+/// <summary>The text at a line, and the details that appear on hover.</summary>
+public sealed record EdgeText(string Label, string Details);
+
 /// <summary>The traffic between workloads and Services. If these are too many for one picture, it is the traffic between namespaces.</summary>
 /// <param name="OmittedEdges">The number of smaller edges that are not drawn.</param>
 public sealed record TrafficGraph(ImmutableArray<TrafficEdge> Edges, int OmittedEdges, bool IsByNamespace)
@@ -79,7 +82,7 @@ public sealed record TrafficGraph(ImmutableArray<TrafficEdge> Edges, int Omitted
         return flow.HasEndpoint ? [toService, (viaService, target, flow.PortName)] : [toService];
     }
 
-    private static TrafficFilter FilterOf(TrafficVertex from, TrafficVertex to) => from.Filter with
+    public static TrafficFilter FilterOf(TrafficVertex from, TrafficVertex to) => from.Filter with
     {
         Namespace = to.Filter.Namespace ?? from.Filter.Namespace, Pod = from.Filter.Pod ?? to.Filter.Pod,
         Service = from.Filter.Service ?? to.Filter.Service, Address = from.Filter.Address ?? to.Filter.Address, Domain = to.Filter.Domain,

@@ -17,11 +17,4 @@ public static class PolicyPaths
     /// <c>most</c>, the maximum number of connections.
     /// </summary>
     public const string Connections = "/v1/connections";
-
-    /// <summary>
-    /// Uses POST, although it changes nothing. Takes policies as a JSON body, <c>delete</c> once for each policy that would be deleted, and
-    /// <c>namespace</c> for policies that specify none. With <c>teamSince</c>, the namespace's creation time, it shows only what its users may see.
-    /// Returns a <see cref="PolicyTestResult"/>.
-    /// </summary>
-    public const string TestPolicies = "/v1/policies/test";
 }

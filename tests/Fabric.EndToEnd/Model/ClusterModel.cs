@@ -11,6 +11,8 @@ internal sealed record ClusterModel(ImmutableSortedDictionary<string, ModelPod> 
 
     public const string EgressApp = "green";
 
+    public ServiceFault ServiceFault { get; init; }
+
     public static ClusterModel Empty { get; } =
         new(ImmutableSortedDictionary<string, ModelPod>.Empty, ImmutableSortedDictionary<string, ModelPolicy>.Empty, false);
 
@@ -31,19 +33,37 @@ internal sealed record ClusterModel(ImmutableSortedDictionary<string, ModelPod> 
         from isV6 in (bool[])[false, true]
         select new Route(pod, host, isUdp, isV6);
 
-    public bool Allows(Route route, bool isNew)
+    /// <summary>The names that stand for a route's target. That of a LoadBalancer IP stands for the Service's pods, however they are reached.</summary>
+    public static IEnumerable<string> NamesOf(Route route) => Zone.Keys.Where(name => Zone[name].Host == (route.IsExternal ? route.Host : Host.LoadBalancer));
+
+    public bool Allows(Route route, bool isNew) => Allows(route, isNew ? Pods[route.Pod].ValidNames : Pods[route.Pod].ResolvedNames);
+
+    /// <param name="resolved">The names that the client has resolved.</param>
+    public bool Allows(Route route, IEnumerable<string> resolved) => FaultOf(route) == ServiceFault.None && PoliciesAllow(route, resolved);
+
+    /// <summary>What <c>why</c> may name for a route that fails.</summary>
+    public IEnumerable<string> CausesOf(Route route)
     {
-        var pod = Pods[route.Pod];
-        var policies = Policies.Values.Where(policy => policy.App == pod.App).ToArray();
-        // The name of a LoadBalancer IP stands for the Service's pods, however they are reached.
-        var names = (isNew ? pod.ValidNames : pod.ResolvedNames).Where(name => Zone[name].Host == (route.IsExternal ? route.Host : Host.LoadBalancer))
-            .SelectMany(name => new[] { name, Zone[name].Alias }).OfType<string>().ToArray();
-        return policies.All(policy => policy.Mode != PolicyMode.Enforced) || policies.SelectMany(policy => policy.Rules).Any(rule => rule switch
+        if (!PoliciesAllow(route, Pods[route.Pod].ValidNames))
+            yield return "policy";
+        if (FaultOf(route) is not ServiceFault.None and var fault)
+            yield return fault == ServiceFault.Selector ? "noEndpoint" : fault == ServiceFault.Port || !route.IsUdp ? "wrongPort" : "noListener";
+    }
+
+    public bool PoliciesAllow(Route route, IEnumerable<string> resolved)
+    {
+        var policies = Policies.Values.Where(policy => policy.App == Pods[route.Pod].App).ToArray();
+        var names = resolved.Intersect(NamesOf(route)).SelectMany(name => new[] { name, Zone[name].Alias }).OfType<string>().ToArray();
+        return policies.All(policy => policy.Mode != PolicyMode.Enforced) || policies.Any(policy => policy.Rules.Any(rule => rule switch
         {
-            NameRule named => (named.IsUdp ?? route.IsUdp) == route.IsUdp && names.Any(named.Matches),
+            NameRule named => (named.IsUdp ?? route.IsUdp) == route.IsUdp && names.Any(named.Matches) && LeadsToPort(named, policy),
             AddressRule address => address.Host == route.Host,
             _ => !route.IsExternal && Pods[Web].App == Web,
-        });
+        }));
+
+        // A name leads to the pod's own port only through a port of the Service that the rule allows.
+        bool LeadsToPort(NameRule rule, ModelPolicy policy) => route.Host != Host.Endpoint || ServiceFault == ServiceFault.None
+            || ServiceFault == ServiceFault.Port && rule.IsUdp is null && policy.Mode != PolicyMode.Admin;
     }
 
     public bool UsesEgressIp(Route route) => HasEgressIp && route.IsExternal && Pods[route.Pod].App == EgressApp;
@@ -52,13 +72,19 @@ internal sealed record ClusterModel(ImmutableSortedDictionary<string, ModelPod> 
     {
         PutPolicy put => this with { Policies = Policies.SetItem(put.Name, put.Policy) },
         DeletePolicy deleted => this with { Policies = Policies.Remove(deleted.Name) },
-        ReplacePod pod => With(pod.Name, new ModelPod(pod.App, [], [])),
+        ReplacePod pod => With(pod.Name, new ModelPod(pod.App, pod.Node, pod.Source, [], [])),
         Relabel pod => With(pod.Name, Pods[pod.Name] with { App = pod.App }),
         Visit visit when Pods[visit.Pod] is var pod =>
-            With(visit.Pod, new ModelPod(pod.App, visit.Expires ? pod.ValidNames : pod.ValidNames.Add(visit.Name), pod.ResolvedNames.Add(visit.Name))),
+            With(visit.Pod, pod with
+            {
+                ValidNames = visit.Expires ? pod.ValidNames : pod.ValidNames.Add(visit.Name), ResolvedNames = pod.ResolvedNames.Add(visit.Name),
+            }),
+        SetService service => this with { ServiceFault = service.Fault },
         SetEgressIp egress => this with { HasEgressIp = egress.Exists },
         _ => this,
     };
+
+    private ServiceFault FaultOf(Route route) => route.Host is Host.LoadBalancer or Host.ClusterIp ? ServiceFault : ServiceFault.None;
 
     private ClusterModel With(string name, ModelPod pod) => this with { Pods = Pods.SetItem(name, pod) };
 }
@@ -82,7 +108,7 @@ internal sealed record Route(string Pod, Host Host, bool IsUdp, bool IsV6)
 }
 
 /// <param name="ResolvedNames">Including those whose answers have expired.</param>
-internal sealed record ModelPod(string App, ImmutableSortedSet<string> ValidNames, ImmutableSortedSet<string> ResolvedNames);
+internal sealed record ModelPod(string App, int Node, AddressSource Source, ImmutableSortedSet<string> ValidNames, ImmutableSortedSet<string> ResolvedNames);
 
 internal enum PolicyMode
 {

@@ -13,6 +13,9 @@ public sealed class ModelLab : DomainLab
 
     private EchoServer? _servers;
 
+    /// <summary>The names that the pods of all tests have resolved. The flow records outlast a test.</summary>
+    internal HashSet<(string Pod, string Name)> Visits { get; } = [];
+
     internal static bool[] Families { get; } = [false, true];
 
     internal static IPAddress EgressIp(bool v6) => IPAddress.Parse(v6 ? "fd00:90::65" : "10.90.0.65");
@@ -44,17 +47,12 @@ public sealed class ModelLab : DomainLab
             metadata: {name: services}
             spec: {addresses: [{{Both(v6 => AddressOf(Host.LoadBalancer, v6))}}]}
             ---
-            apiVersion: v1
-            kind: Service
-            metadata: {name: web, namespace: default}
-            spec: {type: LoadBalancer, clusterIP: {{AddressOf(Host.ClusterIp, v6: false)}}, clusterIPs: [{{Both(v6 => AddressOf(Host.ClusterIp, v6))}}],
-              ipFamilies: [IPv4, IPv6], ipFamilyPolicy: RequireDualStack, ports: {{ModelManifests.Ports(Port)}} }
-            ---
             apiVersion: fabric.cni.dev/v1alpha1
             kind: AddressPool
             metadata: {name: egress}
             spec: {addresses: [{{Both(EgressIp)}}], autoAssign: false, egressSelector: {} }
             """);
+        Server.Apply(ModelManifests.Service(ServiceFault.None));
     }
 
     protected override void Unprepare()

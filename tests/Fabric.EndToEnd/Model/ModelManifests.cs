@@ -27,28 +27,50 @@ internal static class ModelManifests
     public static string Claim(string name) =>
         $$"""{apiVersion: fabric.cni.dev/v1alpha1, kind: PodIPClaim, metadata: {name: {{name}}, namespace: default}, spec: {pool: fixed} }""";
 
-    public static string Ports(int port) => $"[{{name: tcp, port: {port}, protocol: TCP}}, {{name: udp, port: {port}, protocol: UDP}}]";
+    /// <summary>The objects that operations change, as a rendered chart has them.</summary>
+    public static string Chart(ClusterModel model, IReadOnlyList<EndToEndNode> nodes) => string.Join("\n---\n",
+    [
+        Service(model.ServiceFault), model.HasEgressIp ? EgressAddress : "", .. model.Policies.Select(policy => Policy(policy.Key, policy.Value)),
+        .. model.Pods.Select(pod => Pod(pod.Key, pod.Value.App, nodes[pod.Value.Node], pod.Value.Source)),
+    ]);
 
     public static string Pod(string name, string app, EndToEndNode node, AddressSource source) => $$"""
         apiVersion: v1
         kind: Pod
-        metadata: {name: {{name}}, namespace: default, labels: {app: {{app}}, addresses: {{source}} },
+        metadata: {name: {{name}}, namespace: default, labels: {app: {{app}}, addresses: {{source}}, role: {{name}} },
           annotations: {fabric.cni.dev/ip-claim: '{{(source == AddressSource.Claim ? name : "")}}'} }
-        spec: {nodeName: {{node.Lab.Name}}, terminationGracePeriodSeconds: 0, containers: [{name: main, image: none}]}
+        spec: {nodeName: {{node.Lab.Name}}, terminationGracePeriodSeconds: 0, containers: [{name: main, image: none,
+          ports: [{containerPort: {{ModelLab.TargetPort}} }, {containerPort: {{ModelLab.TargetPort}}, protocol: UDP}]}]}
         """;
 
-    public static string EndpointSlice(Pod pod, bool v6) => $$"""
+    public static string Service(ServiceFault fault) => $$"""
+        apiVersion: v1
+        kind: Service
+        metadata: {name: web, namespace: default}
+        spec: {type: LoadBalancer, clusterIP: {{ModelLab.AddressOf(Host.ClusterIp, v6: false)}},
+          clusterIPs: [{{ModelLab.Both(v6 => ModelLab.AddressOf(Host.ClusterIp, v6))}}], ipFamilies: [IPv4, IPv6], ipFamilyPolicy: RequireDualStack,
+          selector: {role: {{(fault == ServiceFault.Selector ? "other" : ClusterModel.Web)}} },
+          ports: {{Ports($"port: {ModelLab.Port + (fault == ServiceFault.Port ? 1 : 0)}, targetPort: {TargetPortOf(fault)}")}} }
+        """;
+
+    /// <summary>As the EndpointSlice controller would write it, which does not run here.</summary>
+    public static string EndpointSlice(Pod pod, bool v6, ServiceFault fault) => $$"""
         apiVersion: discovery.k8s.io/v1
         kind: EndpointSlice
-        metadata: {name: web-{{(v6 ? 6 : 4)}}, namespace: default, labels: {kubernetes.io/service-name: web} }
+        metadata: {name: web-{{(v6 ? 6 : 4)}}, namespace: default,
+          labels: {kubernetes.io/service-name: web, endpointslice.kubernetes.io/managed-by: endpointslice-controller.k8s.io} }
         addressType: IPv{{(v6 ? 6 : 4)}}
-        endpoints: [{addresses: ['{{(v6 ? pod.AddressV6 : pod.Address)}}'], nodeName: {{pod.Node.Lab.Name}} }]
-        ports: {{Ports(ModelLab.TargetPort)}}
+        endpoints: [{{(fault == ServiceFault.Selector ? "" : $"{{addresses: ['{(v6 ? pod.AddressV6 : pod.Address)}'], nodeName: {pod.Node.Lab.Name} }}")}}]
+        ports: {{Ports($"port: {TargetPortOf(fault)}")}}
         """;
 
     /// <summary>In JSON, which the admin socket takes too.</summary>
     public static string Policy(string name, ModelPolicy policy) =>
         JsonSerializer.Serialize(policy.Mode == PolicyMode.Admin ? ClusterPolicy(name, policy) : NetworkPolicy(name, policy));
+
+    private static string Ports(string numbers) => $"[{{name: tcp, {numbers}, protocol: TCP}}, {{name: udp, {numbers}, protocol: UDP}}]";
+
+    private static int TargetPortOf(ServiceFault fault) => ModelLab.TargetPort + (fault == ServiceFault.TargetPort ? 1 : 0);
 
     private static object NetworkPolicy(string name, ModelPolicy policy)
     {

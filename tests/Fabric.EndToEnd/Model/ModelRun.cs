@@ -20,12 +20,19 @@ internal sealed class ModelRun(RealCluster cluster) : IDisposable
 
     public ClusterModel Model { get; private set; } = ClusterModel.Empty;
 
+    public PredictionCount Predictions { get; private set; }
+
     public async Task StepAsync(Operation operation)
     {
         var (before, after) = (Model, Model.After(operation));
-        // An audited policy would be tested as an enforced one.
+        // policy test takes an audited policy as an enforced one.
         if (operation is DeletePolicy or PutPolicy { Policy.Mode: not PolicyMode.Audited })
             await UntilNoneAsync("policy test predicts the result", () => ComparePredictionAsync(operation, before, after));
+        ModelPrediction? prediction = null;
+        await UntilNoneAsync("what-if predicts the result", async () =>
+            (prediction = new ModelPrediction(before, operation, await cluster.WhatIfAsync(before, after), cluster.HasEverResolved))
+            .FindDifferences(_connections.Keys));
+        Predictions += prediction!.Count();
         var events = await cluster.CountEventsAsync();
         await cluster.ApplyAsync(operation);
         Model = after;
@@ -36,7 +43,7 @@ internal sealed class ModelRun(RealCluster cluster) : IDisposable
             await UntilNoneAsync("the long connections are opened", () => ConnectAsync(visit));
         await UntilNoneAsync("the cluster behaves like the model", () => CompareAsync(events));
         if (NextRouteToAsk(before) is { } asked)
-            await UntilNoneAsync("fabric why agrees with the packets", async () => [await CompareDiagnosisAsync(asked)]);
+            await UntilNoneAsync("fabric why agrees with the packets", async () => [await CompareDiagnosisAsync(asked, prediction.CauseOf(asked))]);
     }
 
     public void Dispose() => Close(_ => true);
@@ -58,6 +65,7 @@ internal sealed class ModelRun(RealCluster cluster) : IDisposable
     private bool Ends(Operation operation, Route route) => operation switch
     {
         ReplacePod pod => pod.Name == route.Pod || pod.Name == ClusterModel.Web && !route.IsExternal,
+        SetService => !route.IsExternal,
         // The egress IP may move.
         RestartAgent => Model.UsesEgressIp(route),
         RestartSwitch => Model.UsesEgressIp(route) || cluster.IsUserspace && route.IsUdp,
@@ -113,14 +121,17 @@ internal sealed class ModelRun(RealCluster cluster) : IDisposable
         return (changed.Length > 0 ? changed : [.. Model.Routes]) is [_, ..] routes ? routes[++_steps * Stride % routes.Length] : null;
     }
 
-    private async Task<string?> CompareDiagnosisAsync(Route route)
+    /// <param name="predicted">The cause for which <c>what-if</c> said that the route would break; null if it did not.</param>
+    private async Task<string?> CompareDiagnosisAsync(Route route, string? predicted)
     {
         if (await ProbeNewAsync(route) is { } difference)
             return difference;
         var answer = await cluster.DiagnoseAsync(route);
-        var isRight = Model.Allows(route, isNew: true) ? $"{answer["status"]}" == "works"
-            : $"{answer["status"]}" == "fails" && $"{answer["incidents"]![0]!["cause"]}" == "policy";
-        return isRight ? null : $"{route} {(Model.Allows(route, isNew: true) ? "works" : "is denied")}, but the answer is: {answer["summary"]}";
+        if (Model.Allows(route, isNew: true))
+            return $"{answer["status"]}" == "works" ? null : $"{route} works, but the answer is: {answer["summary"]}";
+        var cause = $"{answer["status"]}" == "fails" ? $"{answer["incidents"]![0]!["cause"]}" : "";
+        return !Model.CausesOf(route).Contains(cause) ? $"{route} fails by {string.Join(" or ", Model.CausesOf(route))}, but the answer is: {answer["summary"]}"
+            : cause != (predicted ?? cause) ? $"{route} fails by {cause}, but what-if has predicted {predicted}" : null;
     }
 
     private async Task<string?> ProbeNewAsync(Route route)

@@ -1,12 +1,15 @@
 using System.Globalization;
+using Xunit.Abstractions;
 
 namespace Fabric.EndToEnd.Model;
 
 /// <summary>Policies, domain names, Services, virtual IPs and pod IP pools together, with real agents and packets, against <see cref="ClusterModel"/>.</summary>
 [Trait("Tier", "all")]
-public sealed class ModelTests(ModelLab lab) : IClassFixture<ModelLab>
+public sealed class ModelTests(ModelLab lab, ITestOutputHelper output) : IClassFixture<ModelLab>
 {
     private const int OperationsPerSeed = 50, DefaultSeeds = 3;
+
+    private const double MaxUndecidedShare = 0.05;
 
     private static readonly ReplacePod[] s_setup =
         [new ReplacePod(ClusterModel.Web, ClusterModel.Web, 0), new ReplacePod("a", "red", 0), new ReplacePod("b", "red", 1)];
@@ -29,6 +32,10 @@ public sealed class ModelTests(ModelLab lab) : IClassFixture<ModelLab>
         new ReplacePod("b", "red", 1, AddressSource.Claim), Allow("a.one.test", "lb.own.test"), new Visit("a", "a.one.test"), new Visit("b", "lb.own.test"),
         AllowWeb(), new ReplacePod(ClusterModel.Web, ClusterModel.Web, 1, AddressSource.Claim), new SetEgressIp(Exists: true),
         new Relabel("a", ClusterModel.EgressApp), new Relabel("b", ClusterModel.EgressApp), new ReplacePod("b", "red", 0, AddressSource.Claim));
+
+    [SkippableFact]
+    public Task A_broken_Service_fails_for_the_predicted_cause() => PlayAsync(
+        [.. Enum.GetValues<ServiceFault>()[1..].SelectMany(fault => new[] { new SetService(fault), new SetService(ServiceFault.None) })]);
 
     [SkippableFact]
     public Task A_connection_lasts_while_any_rule_has_its_name() => PlayAsync(
@@ -85,5 +92,7 @@ public sealed class ModelTests(ModelLab lab) : IClassFixture<ModelLab>
         {
             throw new EndToEndException($"{e.Message}\nat the last of these operations of {name}:\n  {string.Join("\n  ", played)}", e);
         }
+        output.WriteLine($"what-if: {run.Predictions}");
+        Assert.True(run.Predictions.Undecided <= run.Predictions.Connections * MaxUndecidedShare, $"too many are undecided: {run.Predictions}");
     });
 }

@@ -30,6 +30,17 @@ internal sealed record Visit(string Pod, string Name, bool Expires = true) : Ope
 
 internal sealed record SetEgressIp(bool Exists) : Operation;
 
+internal sealed record SetService(ServiceFault Fault) : Operation;
+
+/// <summary>The mistakes that keep the Service from working.</summary>
+internal enum ServiceFault
+{
+    None,
+    Selector,
+    Port,
+    TargetPort,
+}
+
 internal sealed record RestartAgent(int Node) : Operation;
 
 internal sealed record RestartSwitch(int Node) : Operation;

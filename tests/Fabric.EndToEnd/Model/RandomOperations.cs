@@ -35,10 +35,12 @@ internal sealed class RandomOperations
                 model => new SetEgressIp(!model.HasEgressIp),
                 _ => new RestartAgent(Node()),
                 _ => new RestartSwitch(Node())),
+            .. Some<Func<ClusterModel, Operation>>(_ => new SetService(Pick(Enum.GetValues<ServiceFault>()[1..]))),
         ];
     }
 
-    public Operation Next(ClusterModel model) => Pick(_kinds)(model);
+    /// <summary>A broken Service is soon repaired, because it hides what other operations do.</summary>
+    public Operation Next(ClusterModel model) => model.ServiceFault != ServiceFault.None && OneIn(2) ? new SetService(ServiceFault.None) : Pick(_kinds)(model);
 
     public ReplacePod Replace(string name, string app, int? node = null) => new(name, app, node ?? Node(), Pick(Enum.GetValues<AddressSource>()));
 

@@ -2,6 +2,7 @@ using System.Net;
 using System.Text;
 using System.Text.Json.Nodes;
 using Fabric.Actors;
+using Fabric.CommandLine.Sources;
 using Fabric.Egress.Agent;
 using Fabric.Kubernetes;
 using Fabric.Lab;
@@ -16,6 +17,7 @@ internal sealed class RealCluster(ModelLab lab) : IAsyncDisposable
     private readonly Dictionary<string, PolicyMode> _policies = [];
     private readonly List<Pod> _oldSandboxes = [];
     private EchoServer? _web;
+    private ServiceFault _serviceFault;
 
     public bool IsUserspace => lab.First.Options["datapath-type"] == "netdev";
 
@@ -51,7 +53,11 @@ internal sealed class RealCluster(ModelLab lab) : IAsyncDisposable
             case Relabel pod:
                 await PatchPodAsync(pod.Name, null, $$"""{"metadata": {"labels": {"app": "{{pod.App}}"} } }""");
                 break;
+            case SetService service:
+                await SetServiceAsync(service.Fault);
+                break;
             case Visit visit:
+                lab.Visits.Add((visit.Pod, visit.Name));
                 await Task.WhenAll(ModelLab.Families.Select(v6 => ResolveAsync(visit, v6)));
                 break;
             case SetEgressIp { Exists: true }:
@@ -85,6 +91,19 @@ internal sealed class RealCluster(ModelLab lab) : IAsyncDisposable
             : null;
     }
 
+    /// <summary>The answer of <c>what-if</c> for the change from one model's objects to the other's.</summary>
+    public async Task<ToolRun> WhatIfAsync(ClusterModel before, ClusterModel after)
+    {
+        var folder = Path.GetDirectoryName(lab.First.JournalPath)!;
+        var (old, proposed) = (Path.Combine(folder, "old.yaml"), Path.Combine(folder, "new.yaml"));
+        await File.WriteAllTextAsync(old, ModelManifests.Chart(before, lab.Nodes));
+        await File.WriteAllTextAsync(proposed, ModelManifests.Chart(after, lab.Nodes));
+        return await FabricTool.RunAsync(lab.First, "what-if", "-f", proposed, "--base", old, "-o", "json");
+    }
+
+    /// <summary>Whether a pod of this name has resolved the name in any test.</summary>
+    public bool HasEverResolved(string pod, string name) => lab.Visits.Contains((pod, name));
+
     public async Task<JsonNode> DiagnoseAsync(Route route) => (await FabricTool.RunAsync(_pods[route.Pod].Node,
         "why", $"{SourceOf(route)}", $"{TargetOf(route)}", "--proto", route.IsUdp ? "udp" : "tcp",
         "--since", "1m", "-o", "json", "--no-confirm")).Json["diagnosis"]!;
@@ -103,6 +122,8 @@ internal sealed class RealCluster(ModelLab lab) : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         _web?.Dispose();
+        if (_serviceFault != ServiceFault.None)
+            await SetServiceAsync(ServiceFault.None);
         foreach (var name in _pods.Keys.ToArray())
             await DeletePodAsync(name);
         foreach (var name in _policies.Keys.ToArray())
@@ -160,7 +181,19 @@ internal sealed class RealCluster(ModelLab lab) : IAsyncDisposable
             return;
         _web?.Dispose();
         _web = new EchoServer(pod.Namespace, ModelLab.TargetPort, ModelLab.Families.Select(v6 => AddressOf(pod, v6)));
-        lab.Server.Apply(string.Join("\n---\n", ModelLab.Families.Select(v6 => ModelManifests.EndpointSlice(pod, v6))));
+        PutEndpoints();
+    }
+
+    private void PutEndpoints() =>
+        lab.Server.Apply(string.Join("\n---\n", ModelLab.Families.Select(v6 => ModelManifests.EndpointSlice(_pods[ClusterModel.Web], v6, _serviceFault))));
+
+    private async Task SetServiceAsync(ServiceFault fault)
+    {
+        // kubectl apply merges ports by their number, so it can't change two that differ only in their protocol.
+        var spec = YamlObjects.Read(ModelManifests.Service(_serviceFault = fault)).Single().Object.GetProperty("spec");
+        var patch = new ApiPatch.Merge(Encoding.UTF8.GetBytes($$"""{"spec": {{spec}} }"""));
+        await lab.Api.PatchAsync(ServiceObject.Resource, "default", ClusterModel.Web, patch, null, default);
+        PutEndpoints();
     }
 
     private async Task AttachToClaimAsync(string name, Pod pod)

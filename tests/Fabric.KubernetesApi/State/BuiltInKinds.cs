@@ -84,6 +84,13 @@ public static class BuiltInKinds
         Fields = ["spec"], HasGeneration = true, Default = DefaultNetworkPolicy,
     };
 
+    /// <summary>They are only stored: no controller creates their pods.</summary>
+    public static ImmutableArray<ApiKind> Workloads { get; } =
+    [
+        .. new[] { ("apps", "Deployment"), ("apps", "StatefulSet"), ("apps", "DaemonSet"), ("batch", "CronJob") }.Select(kind =>
+            new ApiKind(kind.Item1, "v1", kind.Item2, $"{kind.Item2.ToLowerInvariant()}s", true, true) { Fields = ["spec", "status"], HasGeneration = true }),
+    ];
+
     public static ApiKind CustomResourceDefinitions { get; } =
         new("apiextensions.k8s.io", "v1", "CustomResourceDefinition", "customresourcedefinitions", false, true)
         {
@@ -93,7 +100,7 @@ public static class BuiltInKinds
 
     public static ImmutableArray<ApiKind> All { get; } =
         [Namespaces, Nodes, Pods, Events, ConfigMaps, Secrets, ServiceAccounts, Leases, Services, EndpointSlices, ServiceCidrs, NetworkPolicies,
-            CustomResourceDefinitions];
+            .. Workloads, CustomResourceDefinitions];
 
     private static void PrepareNamespace(JsonObject made)
     {

@@ -4,6 +4,7 @@ using Fabric.Agent.Endpoints;
 using Fabric.Policy.Agent;
 using Fabric.Services.Agent;
 using Fabric.VirtualIps.Agent;
+using Fabric.WhatIf.Agent;
 
 namespace Fabric.Node.Tests;
 
@@ -25,7 +26,7 @@ public sealed class RunningAdmin : IAsyncDisposable, IAdminObserver
         [
             new StateRoutes(Reader, Journal), new JournalRoutes(Reader, Journal, null, time), new OperationRoutes(Loop, Reader, Node, null, time),
             new AddressRoutes(Reader, () => (SampleNode.Addresses, new(7, SampleNode.Places))),
-            new PolicyRoutes(Loop, Reader, new SampleTrials()), new ServiceRoutes(Reader, time),
+            new PolicyRoutes(Loop, Reader), new WhatIfRoutes(time, new SampleTrials()), new ServiceRoutes(Reader, time),
         ], Reader, this);
     }
 

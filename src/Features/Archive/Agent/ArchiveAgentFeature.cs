@@ -4,7 +4,7 @@ using Fabric.Agent.Endpoints;
 using Fabric.Agent.Features;
 using Fabric.Agent.Options;
 using Fabric.Messages;
-using Fabric.Policy.Agent;
+using Fabric.WhatIf.Agent;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Fabric.Archive.Agent;
@@ -28,7 +28,7 @@ public sealed class ArchiveAgentFeature : AgentFeature
         services.AddSingleton(archive)
             .AddSingleton(s => new ServerConnection(archive, s.GetService<HistoryServiceWatcher>(), s.GetRequiredService<TimeProvider>()))
             .AddPart<Uploader>().AddStatus<Uploader>().AddSingleton<IMetricSource>(s => s.GetRequiredService<Uploader>())
-            .AddSingleton<IAdminRoutes, ArchiveProxy>().AddSingleton<IArchivedConnections, ArchivedConnections>();
+            .AddSingleton<IAdminRoutes, ArchiveProxy>().AddSingleton<IArchivedRequests, ArchivedRequests>();
         if (archive.QueryAddress is not null)
             services.AddPart(s => s.Create<QueryListener>(options.NodeName)).AddSingleton<IReadOnlyListener>(s => s.GetRequiredService<QueryListener>());
         // Also without queries, because the APIService is left over when they are turned off.

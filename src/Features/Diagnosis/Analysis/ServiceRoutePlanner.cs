@@ -98,8 +98,8 @@ internal sealed class ServiceRoutePlanner(EvidenceSource source, ConnectionQuery
         foreach (var endpoint in serving)
         {
             var node = OwnerOf(endpoint)?.Name;
-            var isMasqueraded = route.FrontendPacket is not null && service.ExternalPolicy == TrafficPolicy.Cluster
-                && (usesKubeProxy || isExternal && node != route.EntryNode);
+            var isMasqueraded = route.FrontendPacket is not null
+                && ServiceMasquerade.Applies(service.ExternalPolicy, usesKubeProxy, isExternal, isRemote: node != route.EntryNode);
             var gateway = source.Nodes.FirstOrDefault(n => n.Name == (route.EntryNode ?? node))?.GatewayOf(route.Source.IsV6);
             var snatAddress = isMasqueraded ? gateway ?? recordedSnatAddress
                 : NodeAddressOf(route) ?? (OwnerOf(endpoint)?.HasAddress(endpoint.Address) == false ? recordedSnatAddress : null);
@@ -129,7 +129,7 @@ internal sealed class ServiceRoutePlanner(EvidenceSource source, ConnectionQuery
         return ready.Select(e => e with { Period = e.Period.Intersect(period) }).Concat(terminating);
     }
 
-    /// <summary>Whether kube-proxy handles the route. It masquerades more clients than Fabric's proxy does.</summary>
+    /// <summary>Whether kube-proxy handles the route.</summary>
     private async Task<bool> UsesKubeProxyAsync(ClientRoute route)
     {
         var node = route.EntryNode ?? source.LocalNode;
@@ -139,6 +139,6 @@ internal sealed class ServiceRoutePlanner(EvidenceSource source, ConnectionQuery
             scope = _scopes[node] = excerpt.Events
                 .Aggregate(((ServiceState)excerpt.InitialState).Scope, (current, e) => ((ServicesChanged)e.Event).Scope ?? current);
         }
-        return scope == ServiceScope.Off || scope != ServiceScope.All && (IsNodePort || route.Client.Pod is null);
+        return ServiceMasquerade.UsesKubeProxy(scope, IsNodePort, isFromPod: route.Client.Pod is not null);
     }
 }

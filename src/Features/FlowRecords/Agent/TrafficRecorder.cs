@@ -28,9 +28,18 @@ public interface ITrafficFile
     /// <returns>The file's path.</returns>
     Task<string> FlushAsync(CancellationToken cancellationToken);
 
+    /// <summary>Stores everything up to now, and returns the file with what only a running agent knows.</summary>
+    Task<LiveRecords> CaptureAsync(CancellationToken cancellationToken);
+
     /// <summary>Stores what has been collected so far, without listing the open connections. The next periodic write is postponed.</summary>
     Task StoreAsync(CancellationToken cancellationToken);
 }
+
+/// <summary>A node's file of flow records at one moment. Can be used on any thread.</summary>
+/// <param name="IsOpen">Whether a flow has a connection.</param>
+/// <param name="Dns">The pods' current DNS answers.</param>
+/// <param name="Fault">Why connections are not recorded; null if they are.</param>
+public sealed record LiveRecords(string Path, Func<TrafficFlow, bool> IsOpen, DnsIndex Dns, string? Fault);
 
 /// <summary>Keeps the node's flow records: collects connections, adds pod names, and passes per-flow totals to the store and the listeners.</summary>
 /// <remarks>Lives on the event loop, and reads and writes off it. Forwarding never depends on it.</remarks>
@@ -125,18 +134,23 @@ internal sealed class TrafficRecorder : IAgentPart, IStatusSource, IConnectionRe
         return StepAsync(isQuery: false, CancellationToken.None).WaitAsync(cancellationToken);
     }
 
+    public async Task<LiveRecords> CaptureAsync(CancellationToken cancellationToken)
+    {
+        var path = await FlushAsync(cancellationToken);
+        var open = _open;
+        return new LiveRecords(path, flow => open.Contains(OpenKey.Of(flow)), new DnsIndex(_snapshot().Dns, _state()), _collector.Fault ?? _store.Fault);
+    }
+
     /// <summary>Stores everything up to now, and reads the last day's connections off the event loop.</summary>
     /// <param name="podFilter">Selects the pods whose connections are wanted. Called on any thread.</param>
     public async Task<ConnectionsResult> ReadConnectionsAsync(Func<RecordedPod, bool>? podFilter, int limit, CancellationToken cancellationToken)
     {
-        var path = await FlushAsync(cancellationToken);
-        var (now, open, fault) = (_time.GetUtcNow(), _open, _collector.Fault ?? _store.Fault);
-        var live = new LiveAgentState(new DnsIndex(_snapshot().Dns, _state()), HasServiceProxy: _state().ProxyScope != ServiceScope.Off);
+        var (path, isOpen, dns, fault) = await CaptureAsync(cancellationToken);
+        var (now, live) = (_time.GetUtcNow(), new LiveAgentState(dns, HasServiceProxy: _state().ProxyScope != ServiceScope.Off));
         try
         {
-            return await Task.Run(
-                () => RecordedConnections.Read(path, _node, now, flow => open.Contains(OpenKey.Of(flow)), podFilter, live, limit, cancellationToken),
-                cancellationToken) with { Fault = fault };
+            return await Task.Run(() => RecordedConnections.Read(path, _node, now, isOpen, podFilter, live, limit, cancellationToken), cancellationToken)
+                with { Fault = fault };
         }
         catch (JournalException e)
         {

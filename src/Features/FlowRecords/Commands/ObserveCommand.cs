@@ -64,11 +64,6 @@ internal sealed class ObserveCommand(CommonOptions common)
         return command;
     }
 
-    /// <exception cref="CommandException">The text is not a valid time.</exception>
-    public static DateTimeOffset? ParseTime(ParseResult parsed, Option<string?> option) =>
-        HistoryOptions.ParseBound(parsed.GetValue(option), option.Name, DateTimeOffset.UtcNow) is not { } bound ? null
-        : bound.Time ?? throw new CommandException(ExitCode.Usage, $"{option.Name} {bound} is the number of an event in one journal: give a time");
-
     public static async Task WarnAsync(ClusterTraffic traffic)
     {
         ProgressLine.End();
@@ -78,7 +73,7 @@ internal sealed class ObserveCommand(CommonOptions common)
 
     private async Task<int> RunAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
-        var (filter, since, until) = (ParseFilter(parsed), ParseTime(parsed, _since), ParseTime(parsed, _until));
+        var (filter, since, until) = (ParseFilter(parsed), HistoryOptions.ParseTime(parsed, _since), HistoryOptions.ParseTime(parsed, _until));
         if (until < since)
             throw new CommandException(ExitCode.Usage, "the time range is empty: --until must be later than --since");
         if (parsed.GetValue(_limit) < 1)

@@ -41,7 +41,7 @@ internal sealed class SuggestCommand(CommonOptions common)
     private async Task<int> RunAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
         var ns = common.Team?.Namespace ?? parsed.GetValue(_namespace)!;
-        var query = new TrafficQuery(ObserveCommand.ParseTime(parsed, _since)!.Value, null, new TrafficFilter { Namespace = ns })
+        var query = new TrafficQuery(HistoryOptions.ParseTime(parsed, _since)!.Value, null, new TrafficFilter { Namespace = ns })
             { Limit = TrafficQuery.MaxLimit };
         using var agent = new AgentClient(parsed.GetValue(common.AdminSocket)!);
         var traffic = await ClusterTraffic.QueryForTeamAsync(common.Team, agent, null, query, cancellationToken);

@@ -15,6 +15,9 @@ public sealed record TrafficQuery(DateTimeOffset Since, DateTimeOffset? Until, T
     /// <summary>The maximum number of records per node.</summary>
     public int Limit { get; init; } = DefaultLimit;
 
+    /// <summary>A further condition, for a reader in the same process. The limit counts only the flows that meet it.</summary>
+    public Predicate<TrafficFlow>? Where { get; init; }
+
     /// <summary>Whether to fill in <see cref="TrafficResult.Denials"/>.</summary>
     public bool IncludeDenials { get; init; }
 

@@ -55,7 +55,7 @@ public static class RecordedConnections
 
     /// <summary>The flows that supply a connection's domain names.</summary>
     /// <remarks>Only the DNS answers of the address's current pod keep an open connection allowed. The records may also include earlier pods.</remarks>
-    private static TrafficFlow[] FlowsWithDomains(TrafficRecord[] records, Func<TrafficFlow, bool> isOpen, DnsIndex? dns)
+    public static TrafficFlow[] FlowsWithDomains(TrafficRecord[] records, Func<TrafficFlow, bool> isOpen, DnsIndex? dns)
     {
         var newest = records.MaxBy(record => record.Last)!.Flow;
         var flows = records.Select(record => record.Flow).Where(flow => $"{flow.Source}" == $"{newest.Source}").ToArray();
@@ -88,7 +88,7 @@ public static class RecordedConnections
 
     /// <summary>Combines the stored pods with those that the records name.</summary>
     /// <remarks>A pod is stored once its labels are known, which may be after its first connection. The files of earlier versions have no pods.</remarks>
-    private static ImmutableArray<RecordedPod> MergeRecordedPods(List<RecordedPod> stored, ImmutableArray<TrafficRecord> records, NodeName node)
+    public static ImmutableArray<RecordedPod> MergeRecordedPods(IReadOnlyCollection<RecordedPod> stored, ImmutableArray<TrafficRecord> records, NodeName node)
     {
         var ends = (
             from record in records

@@ -29,7 +29,8 @@ public static class TrafficReader
             if (records.Count == query.Limit)
                 break;
             omitted--;
-            if (flow.Bind(1, id).Step() && Decode(flow.Utf8(0), StoredTrafficJson.Default.TrafficFlow, path) is var found && query.Filter.MayMatch(found))
+            if (flow.Bind(1, id).Step() && Decode(flow.Utf8(0), StoredTrafficJson.Default.TrafficFlow, path) is var found && query.Filter.MayMatch(found)
+                && query.Where?.Invoke(found) != false)
                 records.Add(sum.ToRecord(node, found));
             flow.Reset();
         }

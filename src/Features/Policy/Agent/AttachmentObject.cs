@@ -6,7 +6,7 @@ using Fabric.Messages;
 namespace Fabric.Policy.Agent;
 
 /// <summary>A NetworkAttachmentDefinition (k8s.cni.cncf.io/v1), which Multus uses to attach pods to secondary networks. Read-only.</summary>
-internal sealed record AttachmentObject(ObjectMeta Metadata, AttachmentSpec? Spec = null) : IApiObject
+public sealed record AttachmentObject(ObjectMeta Metadata, AttachmentSpec? Spec = null) : IApiObject
 {
     public static ResourceKind<AttachmentObject> Resource { get; } = new("k8s.cni.cncf.io", "v1", "NetworkAttachmentDefinition",
         "network-attachment-definitions", IsNamespaced: true, AttachmentJson.Default.AttachmentObject);
@@ -45,7 +45,7 @@ internal sealed record AttachmentObject(ObjectMeta Metadata, AttachmentSpec? Spe
 }
 
 /// <param name="Config">A CNI configuration, or a list of them, as JSON.</param>
-internal sealed record AttachmentSpec(string? Config = null);
+public sealed record AttachmentSpec(string? Config = null);
 
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, RespectRequiredConstructorParameters = false)]
 [JsonSerializable(typeof(AttachmentObject))]

@@ -34,10 +34,10 @@ public sealed class PolicyAgentFeature : AgentFeature
     {
         services.AddPart<ListeningPortWatch>().AddPodNames();
         if (Enforces(options))
-            services.AddPolicyTests();
+            services.AddSingleton<IPolicyView>(s => s.GetRequiredService<PolicyFollower>());
         if (Enforces(options) && options.Policy.LoggedDrops != LoggedDrops.Off)
             services.AddDropLog();
     }
 
-    private static bool Enforces(NodeOptions options) => options is { Kubernetes: not null, Policy.IsEnabled: true };
+    public static bool Enforces(NodeOptions options) => options is { Kubernetes: not null, Policy.IsEnabled: true };
 }

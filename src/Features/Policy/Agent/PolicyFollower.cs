@@ -114,10 +114,8 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
     /// <summary>This node's pods whose labels are known.</summary>
     public IEnumerable<PodInfo> Pods => _localPods.PodsWithLabels;
 
-    /// <summary>The cluster's policies and the labels of its namespaces; null until they have been read.</summary>
-    public WatchedPolicyObjects? WatchedObjects => _admission.HasSynced
-        ? new WatchedPolicyObjects([.. _objects.Definitions], _objects.Namespaces.ToImmutableSortedDictionary(StringComparer.Ordinal), _objects.Fault)
-        : null;
+    /// <inheritdoc cref="PolicyObjects.Namespaces"/>
+    public IEnumerable<KeyValuePair<string, ImmutableSortedDictionary<string, string>>> Namespaces => _objects.Namespaces;
 
     public bool HasSynced => _projection.State.Policies.HasSynced;
 

@@ -47,11 +47,11 @@ internal static class PolicyParts
     private static IServiceCollection AddPolicyStatus(this IServiceCollection services) => services
         .AddSingleton<PolicyStatistics>()
         .AddSingleton<IMetricSource, PolicyMetrics>()
-        .AddSingleton<IAdminRoutes>(s => new PolicyRoutes(s.GetRequiredService<EventLoop>(), s.GetRequiredService<NodeReader>(), s.GetService<IPolicyDryRun>())
+        .AddSingleton<IAdminRoutes>(s => new PolicyRoutes(s.GetRequiredService<EventLoop>(), s.GetRequiredService<NodeReader>())
         {
             Follower = s.GetService<PolicyFollower>(),
             Statistics = s.GetRequiredService<PolicyStatistics>(),
-            Connections = s.GetService<ClusterConnections>(),
+            Connections = s.GetService<IConnectionRecords>(),
         });
 
     /// <summary>Writes the packets that policies drop to the agent's log.</summary>

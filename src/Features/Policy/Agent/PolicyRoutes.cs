@@ -1,21 +1,15 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using System.Text.Json;
 using Fabric.Actors;
 using Fabric.Agent.Endpoints;
 using Fabric.Kubernetes.Pods;
 using Microsoft.AspNetCore.Http;
-using Microsoft.AspNetCore.Http.Features;
 
 namespace Fabric.Policy.Agent;
 
-/// <summary>The admin routes for network policies: rules, peers, recorded connections and dry runs.</summary>
-/// <param name="dryRun">Null if policies are off, as are <see cref="Follower"/> and <see cref="Connections"/>.</param>
-public sealed class PolicyRoutes(EventLoop loop, NodeReader reader, IPolicyDryRun? dryRun) : IAdminRoutes
+/// <summary>The admin routes for network policies: rules, peers and recorded connections.</summary>
+public sealed class PolicyRoutes(EventLoop loop, NodeReader reader) : IAdminRoutes
 {
-    /// <summary>The API server accepts objects of up to 1.5 MiB, and a file may contain several.</summary>
-    private const int MaxPolicyBytes = 8 * 1024 * 1024;
-
     private const string DisabledMessage = "this agent enforces no policies: it runs without the Kubernetes API, or with --network-policy off";
 
     public IEnumerable<AdminRoute> Routes =>
@@ -24,14 +18,15 @@ public sealed class PolicyRoutes(EventLoop loop, NodeReader reader, IPolicyDryRu
         new(PolicyPaths.PolicyPeers, PeersAsync) { ChecksParameters = true, ContentType = AdminRoute.JsonLines, IsSubscription = true },
         new(PodIndexLine.Path, PodIndexAsync, "format") { ContentType = AdminRoute.JsonLines },
         new(PolicyPaths.Connections, ConnectionsAsync, "of", "most"),
-        new(PolicyPaths.TestPolicies, DryRunAsync, "delete", "namespace", "teamSince") { Method = HttpMethods.Post, IsDryRun = true },
     ];
 
+    /// <summary>Null if policies are off.</summary>
     internal PolicyFollower? Follower { get; init; }
 
     internal PolicyStatistics? Statistics { get; init; }
 
-    internal ClusterConnections? Connections { get; init; }
+    /// <summary>Null if flow records are off.</summary>
+    internal IConnectionRecords? Connections { get; init; }
 
     private async Task PoliciesAsync(AdminRequest request)
     {
@@ -105,63 +100,20 @@ public sealed class PolicyRoutes(EventLoop loop, NodeReader reader, IPolicyDryRu
             throw new AdminException(400, "'most' must be a whole number", "most", number);
         var scopes = request.Query["of"].OfType<string>().Select(text => ParseScope(text)
             ?? throw new AdminException(400, "'of' must be a selector of pods, as 'pods app=db in namespace shop'", "of", text)).ToImmutableArray();
-        var connections = Connections ?? throw new AdminException(503, DisabledMessage);
-        await request.WriteAsync(await connections.ReadLocalAsync(scopes, max, request.Aborted), PolicyResultJson.Default.ConnectionsResult);
+        var follower = Follower ?? throw new AdminException(503, DisabledMessage);
+        var status = await reader.ReadAsync(request.Aborted);
+        var result = Connections is null
+            ? new ConnectionsResult(status.At, status.Identity.Node, null, "its agent keeps no flow records: start it with --flow-records on", 0, [], [])
+            : await loop.RunAsync(() => Connections.ReadConnectionsAsync(FilterOf(scopes, follower), max, request.Aborted));
+        await request.WriteAsync(result with { ServiceCidrs = status.State.Bridge.Configured?.ServiceCidrs }, PolicyResultJson.Default.ConnectionsResult);
     }
 
-    private async Task DryRunAsync(AdminRequest request)
+    /// <summary>A filter for the pods in the scopes; null means all pods. Create it on the event loop; it can then be used on any thread.</summary>
+    private static Func<RecordedPod, bool>? FilterOf(ImmutableArray<PodScope> scopes, PolicyFollower follower)
     {
-        if (dryRun is null)
-            throw new AdminException(503, DisabledMessage);
-        var ns = request["namespace"] ?? "default";
-        ImmutableArray<string> deleted = [.. request.Query["delete"].OfType<string>()];
-        try
-        {
-            var changed = await ReadPoliciesAsync(request.Context, ns, request.Aborted);
-            if (changed.IsEmpty && deleted.IsEmpty)
-                throw new PolicyDryRunException(
-                    "there is no policy to test: send NetworkPolicies, ClusterNetworkPolicies or MultiNetworkPolicies, or name one to delete", "delete", "");
-            // A team (a namespace-scoped user) may see only its own namespace.
-            var team = request.TimeOf("teamSince", DateTimeOffset.MaxValue) is { } since ? new DryRunTeam(ns, since) : null;
-            await request.WriteAsync(await dryRun.TestAsync(changed, deleted, ns, team, request.Aborted), PolicyResultJson.Default.PolicyTestResult);
-        }
-        catch (PolicyDryRunException e)
-        {
-            throw new AdminException(e.Parameter is null ? 503 : 400, e.Message, e.Parameter, e.Value);
-        }
-    }
-
-    /// <summary>The policies in the request body, which is one object or a List. Objects of other kinds are skipped.</summary>
-    /// <exception cref="PolicyDryRunException">The body is not JSON, or a policy is invalid.</exception>
-    private static async Task<ImmutableArray<PolicyDefinition>> ReadPoliciesAsync(HttpContext context, string ns, CancellationToken cancellationToken)
-    {
-        // The limit is set for this request alone, because no other route takes a body.
-        if (context.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } limit)
-            limit.MaxRequestBodySize = MaxPolicyBytes;
-        try
-        {
-            using var body = new MemoryStream();
-            await context.Request.Body.CopyToAsync(body, cancellationToken);
-            if (body.Length == 0)
-                return [];
-            using var json = JsonDocument.Parse(body.GetBuffer().AsMemory(0, (int)body.Length));
-            // Cloned, because the policies keep references into the document, which is disposed here.
-            var root = json.RootElement.Clone();
-            var all = root.ValueKind == JsonValueKind.Object && root.TryGetProperty("items", out var items) && items.ValueKind == JsonValueKind.Array
-                ? items.EnumerateArray().ToArray() : [root];
-            ImmutableArray<PolicyDefinition> policies = [.. all.Select(o => PolicyManifest.Read(o, ns)).OfType<PolicyDefinition>()];
-            return policies.FirstOrDefault(p => !p.Problems.IsEmpty) is { Problems: [var first, ..] } invalid
-                ? throw new PolicyDryRunException($"{invalid.Ref}: {string.Join("; ", invalid.Problems)}", first.Field, first.Value)
-                : policies;
-        }
-        catch (JsonException e)
-        {
-            throw new PolicyDryRunException($"the request's body must be policies as JSON: {e.Message}", "body", "");
-        }
-        catch (BadHttpRequestException e) when (e.StatusCode == StatusCodes.Status413PayloadTooLarge)
-        {
-            throw new PolicyDryRunException($"the policies have more than {MaxPolicyBytes >> 20} MiB: test fewer at once", "body", "");
-        }
+        var namespaces = follower.Namespaces.ToDictionary();
+        return scopes.IsEmpty ? null : pod =>
+            scopes.Any(scope => scope.Matches(pod.Namespace, NamespaceLabels.Of(pod.Namespace, namespaces.GetValueOrDefault(pod.Namespace)), pod.Labels));
     }
 
     private static PodScope? ParseScope(string text)

@@ -1,3 +1,4 @@
+using System.CommandLine;
 using Fabric.CommandLine.Checks;
 using Fabric.CommandLine.Commands;
 using Fabric.CommandLine.Output;
@@ -7,7 +8,7 @@ using Fabric.Messages;
 namespace Fabric.Policy;
 
 /// <summary><c>fabric policies</c> and <c>fabric policy</c>, and policies in <c>fabric trace</c> and in support bundles.</summary>
-internal sealed class PolicyCommands : ICommandSource, IKubectlCommand, ITraceView, IClusterObjects
+internal sealed class PolicyCommands : ICommandSource, ITraceView, IClusterObjects
 {
     public IEnumerable<string> Resources => ["networkpolicies", "clusternetworkpolicies", "multi-networkpolicies"];
 
@@ -17,19 +18,9 @@ internal sealed class PolicyCommands : ICommandSource, IKubectlCommand, ITraceVi
         var policies = tree.AllowTeams(PoliciesCommand.Create(tree.Common), "--namespace", "--at", "--node", "--all-nodes");
         tree.Add(CommandGroup.State, policies, "fabric policies", "fabric policies default/db-0", "fabric policies NetworkPolicy/default/db --verbose",
             "fabric policies --at 02:55", "fabric policies -n shop");
-        var policy = PolicyCommand.Create(tree.Common, tree.SetExamples);
-        tree.AllowTeams(policy.Subcommands.Single(), "--filename", "--delete", "--namespace");
-        tree.Add(CommandGroup.Connections, policy);
+        // Other features add its subcommands.
+        tree.Add(CommandGroup.Connections, new Command("policy", "Tests policies before they are applied, and suggests policies from recorded traffic."));
     }
-
-    public async Task<string[]> AddContextAsync(string[] arguments, Func<Task<string>> defaultNamespace) =>
-        arguments is ["policy", "test", ..] && PluginCommand.ParseNamespace(arguments) is null
-        && arguments.Any(word => word.StartsWith("-f", StringComparison.Ordinal) || word.StartsWith("--filename", StringComparison.Ordinal))
-            ? [.. arguments, "-n", await defaultNamespace()]
-            : arguments;
-
-    public async Task<(string[] Arguments, byte[] Input)?> ReadLocalFilesAsync(string[] arguments) =>
-        arguments is ["policy", "test", ..] ? await PolicyCommand.TakeFilesAsync(arguments) : null;
 
     public void WriteDetails(TraceResult trace, TextOutput output)
     {

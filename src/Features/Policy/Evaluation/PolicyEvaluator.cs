@@ -19,6 +19,9 @@ public sealed class PolicyEvaluator(PolicyState state)
     /// <summary>The domain names of a connection's target. Without it, rules with domain names match nothing.</summary>
     public Func<ConnectionTuple, IEnumerable<string>>? NamesOf { get; set; }
 
+    /// <summary>Supplies a set's members at one address, for peers that the state's sets don't have. It returns null to leave a set to the state.</summary>
+    public Func<string, IpAddress, IEnumerable<PolicyPeer>?>? MembersAt { get; init; }
+
     /// <summary>Evaluates new connections as a node does, with the names that its pods have resolved.</summary>
     public static PolicyEvaluator Of(NodeState node) => new(node.Policies)
     {
@@ -40,7 +43,7 @@ public sealed class PolicyEvaluator(PolicyState state)
     }
 
     /// <summary>The outcome alone, with the rule that decides; null: none does.</summary>
-    internal (PolicyOutcome Outcome, PolicyRule? Rule) Decide(PodPolicies pod, PolicyDirection direction, ConnectionTuple connection)
+    public (PolicyOutcome Outcome, PolicyRule? Rule) Decide(PodPolicies pod, PolicyDirection direction, ConnectionTuple connection)
     {
         if (pod.AwaitsPolicies)
             return (PolicyOutcome.Closed, null);
@@ -133,7 +136,9 @@ public sealed class PolicyEvaluator(PolicyState state)
         if (rule.Peers is not { } names)
             return true;
         var other = rule.Direction == PolicyDirection.Ingress ? connection.Source : connection.Target;
-        return names.Any(name => GetSet(name).Contains(other, anyPort ? null : connection));
+        return names.Any(name => MembersAt?.Invoke(name, other) is { } members
+            ? members.Any(member => anyPort || member.Port?.Contains(connection.Protocol, connection.Port) != false)
+            : GetSet(name).Contains(other, anyPort ? null : connection));
     }
 
     private PeerIndex GetSet(string name)

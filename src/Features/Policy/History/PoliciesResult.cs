@@ -110,6 +110,5 @@ public sealed record PolicyFaultEntry(PolicyRef Policy, string Field, string Val
 [JsonSerializable(typeof(PoliciesResult))]
 [JsonSerializable(typeof(PolicyPeersLine))]
 [JsonSerializable(typeof(ConnectionsResult))]
-[JsonSerializable(typeof(PolicyTestResult))]
 [JsonSerializable(typeof(TracedPolicy))]
 public sealed partial class PolicyResultJson : JsonSerializerContext;

@@ -51,6 +51,9 @@ public static partial class Workloads
         return string.Join(',', keys.Order(StringComparer.Ordinal).Select(key => $"{key}={labels[key]}")) is { Length: > 0 } selector ? selector : null;
     }
 
+    /// <summary>Whether a label differs between the pods or the versions of one workload.</summary>
+    public static bool IsVersionLabel(string key) => s_volatileLabels.Contains(key);
+
     /// <summary>Parses the output of <see cref="SelectorOf"/> into labels.</summary>
     public static ImmutableSortedDictionary<string, string> ParseSelector(string? selector) =>
         (selector ?? "").Split(',', StringSplitOptions.RemoveEmptyEntries)

@@ -113,6 +113,9 @@ public sealed class TeamIsolationTests(TeamLab lab, ITestOutputHelper output) : 
         await File.WriteAllTextAsync(Path.Combine(lab.Cluster.Folder, "deny.yaml"),
             "{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {name: deny}, spec: {podSelector: {}, policyTypes: [Ingress, Egress]}}");
         await MustSayAsync("policy test -f deny.yaml", $"would be cut[^$]*{_other.Ns}/vault +{_own.Ns}/db-0");
+        await MustSayAsync("what-if -f deny.yaml", $"would break[^$]*✗ {_other.Ns}/vault → {_own.Ns}/db tcp/[^$]*deny.yaml: NetworkPolicy {_own.Ns}/deny");
+        await MustSayAsync("what-if --delete service/db", $"✗ {_own.Ns}/web → Service {_own.Ns}/db tcp/\\d+: the Service is deleted");
+        await MustSayAsync("what-if -f suggested.yaml", "✓ no recorded connection would break");
     }
 
     private async Task DenyAsync()
@@ -149,6 +152,7 @@ public sealed class TeamIsolationTests(TeamLab lab, ITestOutputHelper output) : 
             $"why deploy/web {_other.Ns}/{Stranger}", $"why {_other.Ns}/sts/{Marker}", $"why deploy/web {_other.Ns}/svc/{Marker}-idle",
             $"why deploy/web {Marker}-idle.{_other.Ns}.svc", $"observe --since 1h --domain {Marker}.example.test", $"observe --since 1h --service {Marker}",
             $"observe --since 1h --pod {Peer}", $"policies {_other.Ns}/{Marker}", $"domains {Marker}.example.test", $"policy test --delete {_other.Ns}/{Marker}",
+            $"what-if --delete service/{Marker}", $"what-if --delete service/{_other.Ns}/{Marker}",
         ];
         foreach (var guess in guesses)
         {

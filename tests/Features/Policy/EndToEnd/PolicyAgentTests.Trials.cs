@@ -1,7 +1,7 @@
 using System.Text.Json;
 using Fabric.Kubernetes;
 using Fabric.Lab;
-using Fabric.Policy;
+using Fabric.WhatIf;
 
 namespace Fabric.EndToEnd;
 
@@ -51,6 +51,6 @@ public sealed partial class PolicyAgentTests
         Task<ToolRun> TestAsync(EndToEndNode asked) => FabricTool.RunAsync(asked, "policy", "test", "-f", file, "-o", "json");
     });
 
-    private static IEnumerable<string> CutBy(ToolRun run) => JsonSerializer.Deserialize(run.Stdout, PolicyResultJson.Default.PolicyTestResult)!.Cut
+    private static IEnumerable<string> CutBy(ToolRun run) => JsonSerializer.Deserialize(run.Stdout, WhatIfJson.Default.PolicyTestResult)!.Cut
         .Select(c => $"{c.Source} → {c.Target} {c.Service} (open: {c.Open}): {c.Reason}");
 }

@@ -6,7 +6,7 @@ using Fabric.Messages;
 namespace Fabric.Policy.Agent;
 
 /// <summary>The cluster's nodes according to a node's journal.</summary>
-internal static class PeerNodes
+public static class PeerNodes
 {
     public static ImmutableArray<PeerNode> Of(NodeState state) =>
     [

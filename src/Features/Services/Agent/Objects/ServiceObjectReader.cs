@@ -123,7 +123,7 @@ public static class ServiceObjectReader
     }
 
     /// <summary>An invalid range admits no client, so a Service that was meant to be restricted stays restricted.</summary>
-    private static ImmutableArray<Cidr>? ReadSourceRanges(ImmutableArray<string> texts, List<ServiceProblem> problems)
+    public static ImmutableArray<Cidr>? ReadSourceRanges(ImmutableArray<string> texts, List<ServiceProblem> problems)
     {
         if (texts.IsEmpty)
             return null;

@@ -1,0 +1,89 @@
+using System.Collections.Immutable;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Fabric.Diagnosis;
+using Fabric.Egress.Agent;
+using Fabric.IpPools.Agent;
+using Fabric.Kubernetes;
+
+namespace Fabric.WhatIf.Agent;
+
+/// <summary>An object as it is and as it would be.</summary>
+/// <param name="Before">Null if it does not exist. For a workload that can't be read, its previous manifest.</param>
+/// <param name="After">Null if it would be deleted.</param>
+internal sealed record AppliedObject(ProposedObject Proposed, EvaluatedKind Kind, JsonElement? Before, JsonElement? After, ImmutableArray<FieldChange> Fields)
+{
+    public ObjectId Id => Proposed.Id;
+
+    public string Action => After is null ? ObjectAction.Deleted : Before is null ? ObjectAction.Added : ObjectAction.Changed;
+
+    public bool IsChanged => Action != ObjectAction.Changed || !Fields.IsEmpty || Proposed.HasNewTemplate;
+}
+
+/// <summary>Applies a proposed change to copies of the live objects.</summary>
+internal static class ObjectChanges
+{
+    /// <param name="replacesPolicies">Whether a policy's manifest replaces it, with its annotations, instead of being merged.</param>
+    /// <exception cref="WhatIfException">An object is invalid, or one that the user has named does not exist.</exception>
+    public static ImmutableArray<AppliedObject> Apply(ProposedChange change, LiveObjects live, bool replacesPolicies)
+    {
+        // An object that is both applied and deleted is deleted.
+        var objects = change.Objects.GroupBy(proposed => proposed.Id, (_, same) => same.Last());
+        return [.. objects.Select(proposed => Apply(proposed, live, replacesPolicies)).OfType<AppliedObject>()];
+    }
+
+    /// <returns>Null for the deletion of an object that is gone already.</returns>
+    private static AppliedObject? Apply(ProposedObject proposed, LiveObjects live, bool replacesPolicies)
+    {
+        var kind = EvaluatedKind.Named(proposed.Id.Kind) ?? throw Invalid(proposed, "this kind is not evaluated: use the cluster's version of kubectl fabric");
+        var previous = proposed.Base is { } given && IsValid(kind, given) ? ObjectPruner.Prune(kind, given) : (JsonElement?)null;
+        var current = live.Objects.TryGetValue(proposed.Id, out var found) ? found : kind.Role == KindRole.Workload ? previous : null;
+        var before = current is { } json ? ObjectMerge.WithDefaults(kind, JsonObject.Create(json)!) : null;
+        if (proposed.Manifest is not { } manifest)
+        {
+            var isAbsent = before is null && (live.ListedKinds.Contains(kind.Name) || kind.Role != KindRole.Workload || kind.Name == EvaluatedKind.Pod);
+            return !isAbsent ? new AppliedObject(proposed, kind, ElementOf(before), null, [])
+                : proposed.MustExist ? throw Invalid(proposed, "there is no such object: check its name, and its namespace with -n") : null;
+        }
+        Validate(proposed, kind, manifest);
+        previous ??= live.LastApplied.TryGetValue(proposed.Id, out var lastApplied) && IsValid(kind, lastApplied) ? lastApplied : null;
+        var isReplaced = replacesPolicies && kind.Role == KindRole.Policy;
+        var after = ObjectMerge.Apply(kind, current, isReplaced ? current : previous, ObjectPruner.Prune(kind, manifest));
+        return new AppliedObject(proposed, kind, ElementOf(before), ElementOf(after), before is null ? [] : [.. FieldDiff.Compare(before, after)]);
+    }
+
+    private static JsonElement? ElementOf(JsonObject? json) => json is null ? null : JsonElement.Parse(json.ToJsonString());
+
+    private static bool IsValid(EvaluatedKind kind, JsonElement manifest) =>
+        EvaluatedKind.Of(manifest) == kind && FindProblem(kind, manifest, "default") is null;
+
+    private static void Validate(ProposedObject proposed, EvaluatedKind kind, JsonElement manifest)
+    {
+        var ns = proposed.Id.Namespace ?? "";
+        if (EvaluatedKind.Of(manifest) != kind || kind.IdOf(manifest, ns) != proposed.Id)
+            throw Invalid(proposed, "its manifest is that of another object");
+        if (FindProblem(kind, manifest, ns) is { } problem)
+            throw Invalid(proposed, problem);
+    }
+
+    private static string? FindProblem(EvaluatedKind kind, JsonElement manifest, string ns)
+    {
+        if (ManifestValidator.Check(kind, manifest, ns).ToArray() is [_, ..] problems)
+            return string.Join("; ", problems);
+        try
+        {
+            var pruned = ObjectPruner.Prune(kind, manifest);
+            if (kind.Role == KindRole.EgressAddress)
+                _ = EgressPreview.Of(pruned.Deserialize(EgressAddressObject.Resource.Json)!);
+            if (kind.Role == KindRole.EndpointSlice)
+                _ = pruned.Deserialize(EndpointSliceObject.Resource.Json);
+            return kind.Role == KindRole.Pool ? PoolPreview.FaultOf(pruned.Deserialize(PodIPPoolObject.Resource.Json)!) : null;
+        }
+        catch (Exception e) when (e is JsonException or FormatException)
+        {
+            return e is JsonException wrongType ? ManifestValidator.WrongType(wrongType) : e.Message;
+        }
+    }
+
+    private static WhatIfException Invalid(ProposedObject proposed, string problem) => new($"{proposed.File} ({proposed.Id}): {problem}", "body", "");
+}

@@ -1,0 +1,29 @@
+namespace Fabric.WhatIf.Agent;
+
+/// <summary>The states that a cluster passes through.</summary>
+/// <param name="Rollout">The objects are applied, and only old pods serve.</param>
+/// <param name="After">All pods are replaced.</param>
+internal sealed record Stages(ClusterState Now, ClusterState Rollout, ClusterState After)
+{
+    /// <param name="recorded">The pods at the ends of recorded connections.</param>
+    public static Stages Of(Scenario scenario, IEnumerable<Pod> recorded)
+    {
+        var (forecast, nodes, attachments) = (scenario.Forecast, scenario.Nodes, scenario.Live.Attachments);
+        Pod[] live = [.. scenario.LivePods], added = [.. forecast.NewPods(live)];
+        Pod[] known = [.. live.Concat(scenario.DormantPods).Concat(recorded).Distinct<Pod>(ReferenceEqualityComparer.Instance)];
+        var current = new CompiledPolicies(scenario.Now, known, attachments, nodes);
+        var proposed = new CompiledPolicies(scenario.Proposed, [.. known, .. Versions(known, forecast.After), .. added], attachments, nodes);
+
+        Pod[] scaledToZero = [.. scenario.DormantPods.Where(pod => pod.ControllerKind is not (EvaluatedKind.CronJob or EvaluatedKind.Job))];
+        Pod[] stillAtZero = [.. Versions(scaledToZero, forecast.After)];
+        // Readiness can't be predicted, but a pod that is not ready now does not bridge a drain.
+        var evicted = live.Where(pod => pod.IsReady && forecast.IsEvicted(pod)).Select(pod => pod.Workload).ToHashSet();
+        var bridging = live.Where(pod => !forecast.HasDowntime(pod) && (pod.IsReady || !evicted.Contains(pod.Workload)));
+        return new Stages(
+            new ClusterState(scenario.Now, current, pod => pod, live, scaledToZero, nodes),
+            new ClusterState(scenario.Proposed, proposed, forecast.During, Versions(bridging, forecast.During), stillAtZero, nodes),
+            new ClusterState(scenario.Proposed, proposed, forecast.After, [.. Versions(live, forecast.After), .. added], stillAtZero, nodes));
+    }
+
+    private static IEnumerable<Pod> Versions(IEnumerable<Pod> pods, Func<Pod, Pod?> versionOf) => pods.Select(versionOf).OfType<Pod>();
+}

@@ -1,0 +1,30 @@
+using Fabric.Diagnosis;
+
+namespace Fabric.WhatIf.Agent;
+
+/// <summary>Words a failure that ends with the rollout. Its remedy is an order of steps, because the end state is right.</summary>
+internal static class RolloutAdvice
+{
+    public static Prediction Of(Prediction prediction, PodForecast forecast)
+    {
+        var former = prediction.Before.Server?.Pod;
+        var (reason, remedy) = prediction.Leg.Failure!.Cause switch
+        {
+            Cause.NoEndpoint when former is not null && forecast.IsEvicted(former) =>
+                ($"no endpoint is left until the pods of {former.Workload} run on another node", "run a ready replica on another node first"),
+            Cause.NoEndpoint when former is not null && forecast.HasDowntime(former) =>
+                ($"no endpoint is left while the pods of {former.Workload} restart", "use a rolling update with more replicas than maxUnavailable"),
+            Cause.NoEndpoint when former is not null && forecast.During(former) is null =>
+                ($"no endpoint is left between the deletion of {former.Workload} and the first ready new pod", "delete it in a later step"),
+            Cause.NoEndpoint => (prediction.Reason, "change the pods first, so that both versions of the Service match them, and the Service later"),
+            Cause.Policy => (prediction.Reason, $"allow the old and the new pods until all are replaced: {prediction.Remedy}"),
+            Cause.NoListener or Cause.WrongPort when prediction.Leg.Server is not null =>
+                (prediction.Reason, "use a named targetPort, which follows each pod's own port"),
+            _ => (prediction.Reason, prediction.Remedy),
+        };
+        return prediction with
+        {
+            Effect = prediction.Effect == Effect.Break ? Effect.Rollout : prediction.Effect, Reason = $"during the rollout, {reason}", Remedy = remedy,
+        };
+    }
+}

@@ -1,0 +1,138 @@
+using System.Collections.Concurrent;
+using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
+using Fabric.Actors;
+using Fabric.Agent.Cluster;
+using Fabric.Agent.Options;
+using Fabric.Agent.Remoting;
+using Fabric.Cluster;
+using Fabric.DomainNames.Agent;
+using Fabric.Entities;
+using Fabric.FlowRecords;
+using Fabric.FlowRecords.Agent;
+using Fabric.Messages;
+using Fabric.Policy;
+using Fabric.Policy.Agent;
+
+namespace Fabric.WhatIf.Agent;
+
+/// <summary>Queries all agents for their recorded requests. Can be called on any thread.</summary>
+/// <param name="traffic">Null if flow records are off.</param>
+/// <param name="remoting">Null if other agents can't be queried.</param>
+internal sealed class RecordCollector(
+    NodeOptions options, EventLoop loop, Func<NodeState> state, ClusterLink cluster, TimeProvider time, ITrafficFile? traffic = null,
+    AgentRemoting? remoting = null, IArchivedRequests? archive = null) : IClusterRecords
+{
+    private const int MaxConcurrency = 32;
+
+    private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(30);
+
+    private readonly DateTimeOffset _started = time.GetUtcNow();
+
+    private NodeName Node => options.NodeName;
+
+    public Task<ClusterLayout> ReadLayoutAsync() => loop.RunAsync(() =>
+    {
+        var (nodeState, bridge) = (state(), state().Bridge.Configured);
+        var others = cluster.Read().Members.Where(member => !member.IsFormer && member.Node != Node)
+            .Select(member => new NodeLayout(member.Node.Value, member.UnderlayAddresses, member.PodCidrs));
+        var own = new NodeLayout(Node.Value, [.. bridge?.Vteps ?? [], .. bridge?.NodeAddresses ?? []], bridge?.PodCidrs ?? []);
+        return Task.FromResult(new ClusterLayout(bridge?.ClusterCidrs ?? [], options.NoMasqueradeCidrs, [own, .. others], PeerNodes.Of(nodeState)));
+    });
+
+    public async Task<NodeRequests> ReadLocalAsync(RequestQuery query, CancellationToken cancellationToken)
+    {
+        if (traffic is null)
+            return NodeRequests.None(Node, time.GetUtcNow(), "its agent keeps no flow records: start it with --flow-records on");
+        var (live, proxy) = await loop.RunAsync(async () => (await traffic.CaptureAsync(cancellationToken), state().ProxyScope));
+        try
+        {
+            var requests = await Task.Run(
+                () => RequestReader.Read(live.Path, Node, query, time.GetUtcNow(), live.IsOpen, live.Dns, cancellationToken), cancellationToken);
+            return requests with { Fault = live.Fault, Proxy = proxy, AllAnswersSince = options.Dns.RecordsAll ? _started : null };
+        }
+        catch (JournalException e)
+        {
+            return NodeRequests.None(Node, time.GetUtcNow(), live.Fault ?? e.Message);
+        }
+    }
+
+    public async Task<ClusterRecords> ReadAsync(RequestQuery query, CancellationToken cancellationToken)
+    {
+        var (members, proxy) = await loop.RunAsync(() => Task.FromResult((cluster.Read().Members, state().ProxyScope)));
+        // Pods keep running while their node's agent is stopped, so such a node must be reported.
+        var others = members.Where(member => !member.IsFormer && member.Node != Node && member.State != MemberState.Removed).ToArray();
+        var (byName, responding) = (others.ToDictionary(other => other.Node), new ConcurrentBag<NodeName> { Node });
+        using var slots = new SemaphoreSlim(MaxConcurrency);
+        var nodes = await RequestBudget.ReadAsync([Node, .. byName.Keys], (node, limit) => node == Node
+            ? ReadLocalAsync(query with { Limit = limit }, cancellationToken) : TryQueryAsync(byName[node], query with { Limit = limit }));
+        var archiveQuery = query with { Limit = RequestBudget.ShareOf(nodes.Count) };
+        foreach (var archived in archive is null ? [] : await archive.ReadAsync(responding.ToHashSet(), archiveQuery, cancellationToken))
+        {
+            // A silent node's pods may still make connections, so it keeps its fault.
+            nodes[archived.Node] = archived with { Fault = nodes.GetValueOrDefault(archived.Node)?.Fault ?? archived.Fault, Proxy = proxy };
+        }
+        var departed = members.Where(member => (member.IsFormer || member.State == MemberState.Removed) && member.Since > query.Since)
+            .Select(member => member.Node).Except(others.Select(member => member.Node).Append(Node))
+            .Where(node => nodes.GetValueOrDefault(node) is not { Fault: null });
+        return new ClusterRecords([.. nodes.Values.OrderBy(node => node.Node)], [.. departed.Order()]);
+
+        async Task<NodeRequests> TryQueryAsync(MemberView other, RequestQuery limited)
+        {
+            await slots.WaitAsync(cancellationToken);
+            using var timeout = new CancellationTokenSource(s_timeout, time);
+            using var linked = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
+            try
+            {
+                var requests = await GetAsync(other, limited.ToPath(), RequestJson.Default.NodeRequests, linked.Token)
+                    ?? await QueryEarlierReleaseAsync(other, limited, linked.Token) with { Proxy = proxy };
+                responding.Add(other.Node);
+                return requests;
+            }
+            catch (Exception e) when (e is IOException or JsonException || e is OperationCanceledException && !cancellationToken.IsCancellationRequested)
+            {
+                var fault = e is OperationCanceledException ? $"its agent did not answer within {s_timeout.TotalSeconds:0} s" : e.Message;
+                return NodeRequests.None(other.Node, time.GetUtcNow(), fault);
+            }
+            finally
+            {
+                slots.Release();
+            }
+        }
+    }
+
+    /// <summary>During an upgrade, an agent may lack the route. It has the same records, but must send them all.</summary>
+    private async Task<NodeRequests> QueryEarlierReleaseAsync(MemberView other, RequestQuery query, CancellationToken cancellationToken)
+    {
+        var missing = new IOException($"its agent records no connections: it has version {other.Version}");
+        var lastDay = await GetAsync(other, PolicyPaths.Connections, PolicyResultJson.Default.ConnectionsResult, cancellationToken) ?? throw missing;
+        if (lastDay is { Fault: { } fault, Since: null })
+            return NodeRequests.None(other.Node, time.GetUtcNow(), fault);
+        var path = new TrafficQuery(query.Since, null, TrafficFilter.All) { Limit = TrafficQuery.MaxLimit }.ToPath();
+        var records = await GetAsync(other, path, TrafficJson.Default.TrafficResult, cancellationToken) ?? throw missing;
+        var open = lastDay.Connections.Where(connection => connection.Open).Select(c => (c.Network, c.Source, c.Target, c.Protocol, c.Port)).ToHashSet();
+        var start = records.Records.Select(record => record.First).Append(lastDay.Since ?? time.GetUtcNow()).Min();
+        var requests = RequestReader.Reduce(records, lastDay.Pods, start, query,
+            flow => open.Contains((flow.Network, flow.Source.Address, flow.Target.Address, flow.Protocol, flow.Port)), dns: null);
+        return requests with { Fault = lastDay.Fault };
+    }
+
+    /// <returns>Null if the agent's release does not have the route.</returns>
+    private async Task<T?> GetAsync<T>(MemberView other, string path, JsonTypeInfo<T> json, CancellationToken cancellationToken)
+        where T : class
+    {
+        if (remoting is null)
+            throw new IOException("other nodes can't be queried through this agent: it runs with --remoting-address off");
+        var status = 0;
+        using var body = new MemoryStream();
+        IpAddress? underlay = other.UnderlayAddresses.IsEmpty ? null : other.UnderlayAddresses[0];
+        await remoting.QueryAsync(other.Node, underlay?.ToIPAddress(), path, code => status = code, body, cancellationToken);
+        body.Position = 0;
+        return status switch
+        {
+            200 => JsonSerializer.Deserialize(body, json) ?? throw new JsonException("the response is empty"),
+            404 => null,
+            _ => throw new IOException(JsonSerializer.Deserialize(body, AdminJson.Default.AdminError)?.Error),
+        };
+    }
+}

@@ -1,0 +1,53 @@
+using System.Text.Json;
+
+namespace Fabric.WhatIf.Agent;
+
+/// <summary>Recognizes the changes that take nothing away, such as a new image or a further rule. Missing records can hide no break of those.</summary>
+internal static class ChangeRisk
+{
+    private const string LabelPath = "metadata.labels.";
+
+    private static readonly string[][] s_policySelection = [["metadata", "annotations"], ["spec", "podSelector"], ["spec", "policyTypes"]];
+
+    private static readonly string[] s_directions = ["ingress", "egress"];
+
+    /// <summary>False only if the change breaks no connection, recorded or not.</summary>
+    public static bool MayBreak(Scenario scenario)
+    {
+        var services = scenario.Now.Services.Values.ToLookup(service => service.Id.Namespace);
+        var added = scenario.Forecast.NewPods(scenario.LivePods).Where(pod => scenario.Changes[pod.Owner!].Before is null);
+        return !scenario.Change.Drained.IsEmpty || scenario.Changes.Values.Any(change => !IsHarmless(change, scenario))
+            || scenario.LivePods.Concat(scenario.DormantPods).Any(pod => ChangesForPeers(pod, scenario.Forecast))
+            || added.Any(pod => services[pod.Namespace].Any(service => service.Selects(pod)));
+    }
+
+    private static bool IsHarmless(AppliedObject change, Scenario scenario)
+    {
+        if (change is not { Before: { } before, After: { } after })
+            return change is { After: not null, Kind.Role: KindRole.Service or KindRole.Namespace or KindRole.Workload };
+        // Null stands for a field that is not a label.
+        string?[] labels = [.. change.Fields.Select(f => f.Path.StartsWith(LabelPath, StringComparison.Ordinal) ? f.Path[LabelPath.Length..] : null)];
+        var isNewlyEnforced = scenario.IsNewlyEnforced(change.Id);
+        return change.Kind.Role switch
+        {
+            // Its pods decide.
+            KindRole.Workload => true,
+            KindRole.EndpointSlice => false,
+            KindRole.Namespace => labels.All(key => key is not null && !scenario.NamespaceKeys.Contains(key)),
+            KindRole.Policy when change.Kind.IsNamespaced => !isNewlyEnforced && OnlyAddsRules(before, after),
+            _ => !isNewlyEnforced && !labels.Contains(null),
+        };
+    }
+
+    /// <summary>Whether a NetworkPolicy keeps all its rules, for the same pods.</summary>
+    private static bool OnlyAddsRules(JsonElement before, JsonElement after) =>
+        s_policySelection.All(path => JsonPaths.AreEqual(before.At(path), after.At(path)))
+        && s_directions.All(direction => RulesOf(before, direction).All(old => RulesOf(after, direction).Any(rule => JsonElement.DeepEquals(old, rule))));
+
+    private static JsonElement[] RulesOf(JsonElement policy, string direction) =>
+        policy.At("spec", direction) is { ValueKind: JsonValueKind.Array } rules ? [.. rules.EnumerateArray()] : [];
+
+    private static bool ChangesForPeers(Pod pod, PodForecast forecast) => forecast.After(pod) is not { HasMoved: false } successor
+        || successor.Variant != pod.Variant || pod.Ports.Except(successor.Ports).Any() || pod.HostPorts.Except(successor.HostPorts).Any()
+        || forecast.HasDowntime(pod);
+}

@@ -1,0 +1,119 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using System.Text.Json;
+using Fabric.CommandLine;
+using Fabric.CommandLine.Sources;
+
+namespace Fabric.WhatIf;
+
+/// <summary>An object in a file.</summary>
+/// <param name="Kind">Null if the kind is not evaluated.</param>
+/// <param name="File">For a rendered chart, the template that Helm names in a comment.</param>
+internal sealed record ManifestObject(ObjectId Id, EvaluatedKind? Kind, string File, JsonElement Json);
+
+/// <summary>Reads the objects in manifest files, as kubectl apply takes them.</summary>
+/// <param name="ns">The namespace of objects that specify none.</param>
+/// <param name="validates">False for a previous version, whose mistakes the change may correct.</param>
+internal sealed class Manifests(string ns, bool validates)
+{
+    public const string StandardInput = "-";
+
+    private const string SourceComment = "# Source: ";
+
+    private static readonly string[] s_extensions = [".yaml", ".yml", ".json"];
+
+    /// <summary>Symbolic links are followed, so the depth is limited. Hidden folders such as .git are skipped.</summary>
+    private static readonly EnumerationOptions s_subfolders = new() { RecurseSubdirectories = true, MaxRecursionDepth = 16, IgnoreInaccessible = false };
+
+    private readonly OrderedDictionary<(string? Group, ObjectId Id), ManifestObject> _objects = [];
+    private readonly List<string> _errors = [];
+
+    /// <param name="option">The option that names the files, for error messages.</param>
+    /// <param name="names">Files or folders.</param>
+    public async Task<Manifests> AddFilesAsync(string option, IEnumerable<string> names, CancellationToken cancellationToken)
+    {
+        foreach (var name in names)
+        {
+            var current = name;
+            try
+            {
+                foreach (var file in FilesIn(name))
+                    Add(file == StandardInput ? "standard input" : file, await YamlObjects.ReadTextAsync(current = file, cancellationToken));
+            }
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException or ArgumentException)
+            {
+                _errors.Add($"{option} {current}: {e.Message}");
+            }
+        }
+        return this;
+    }
+
+    public Manifests Add(string file, string text)
+    {
+        try
+        {
+            var templates = HelmTemplatesOf(text);
+            foreach (var (document, json, line) in YamlObjects.Read(text))
+                Add(templates.GetValueOrDefault(line, file), json, string.Create(CultureInfo.InvariantCulture, $"{file}, document {document}"));
+        }
+        catch (FormatException e)
+        {
+            _errors.Add($"{file}, {e.Message}");
+        }
+        return this;
+    }
+
+    /// <summary>The objects in their order. As with kubectl apply, the last one of a name wins.</summary>
+    /// <exception cref="CommandException">A file can't be read or is invalid. The message lists all errors.</exception>
+    public ImmutableArray<ManifestObject> Build() => _errors.Count > 0 ? throw new CommandException(ExitCode.Usage, [.. _errors]) : [.. _objects.Values];
+
+    private static IEnumerable<string> FilesIn(string name)
+    {
+        if (name.Contains("://", StringComparison.Ordinal))
+            throw new IOException("URLs are not read: download the file, or pipe it to -f -");
+        if (!Directory.Exists(name))
+            return [name];
+        if (File.Exists(Path.Combine(name, "Chart.yaml")))
+            throw new IOException("it is a chart that is not rendered: pipe the output of helm template to -f -");
+        if (File.Exists(Path.Combine(name, "kustomization.yaml")))
+            throw new IOException("it is a kustomization: pipe the output of kubectl kustomize to -f -");
+        return Directory.GetFiles(name, "*", s_subfolders).Where(file => s_extensions.Contains(Path.GetExtension(file), StringComparer.OrdinalIgnoreCase))
+            .Order(StringComparer.Ordinal);
+    }
+
+    /// <summary>The template that each line of a rendered chart comes from, by the line's number.</summary>
+    private static Dictionary<long, string> HelmTemplatesOf(string text)
+    {
+        var (templates, number, current) = (new Dictionary<long, string>(), 0L, (string?)null);
+        if (!text.Contains(SourceComment, StringComparison.Ordinal))
+            return templates;
+        foreach (var line in text.AsSpan().EnumerateLines())
+        {
+            number++;
+            if (line.StartsWith(SourceComment, StringComparison.Ordinal))
+                current = line[SourceComment.Length..].Trim().ToString();
+            else if (line.StartsWith("---", StringComparison.Ordinal))
+                current = null;
+            else if (current is not null && line is [not (' ' or '#'), ..])
+                templates[number] = current;
+        }
+        return templates;
+    }
+
+    /// <summary>Helm does not create its tests, or the hooks of other operations, in an upgrade.</summary>
+    private static bool IsUnusedHook(JsonElement json) => json.TextAt("metadata", "annotations", "helm.sh/hook") is { } hooks
+        && !hooks.Contains("upgrade", StringComparison.Ordinal) && !hooks.Contains("install", StringComparison.Ordinal);
+
+    private void Add(string file, JsonElement json, string place)
+    {
+        if (IsUnusedHook(json))
+            return;
+        var hasGeneratedName = json.At("metadata", "name") is null && json.TextAt("metadata", "generateName") is not null;
+        var kind = hasGeneratedName ? null : EvaluatedKind.Of(json);
+        var id = kind?.IdOf(json, ns) ?? new ObjectId(json.TextAt("kind") ?? "an object without kind", json.TextAt("metadata", "namespace"),
+            json.TextAt("metadata", "name") ?? json.TextAt("metadata", "generateName") ?? "");
+        if (kind is not null && validates)
+            _errors.AddRange(ManifestValidator.Check(kind, json, ns).Select(problem => $"{place} ({id}): {problem}"));
+        _objects[(kind is null ? json.TextAt("apiVersion")?.Split('/')[0] : null, id)] = new ManifestObject(id, kind, file, json);
+    }
+}

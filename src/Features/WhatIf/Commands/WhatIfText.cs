@@ -1,0 +1,61 @@
+using System.Globalization;
+using Fabric.CommandLine.Output;
+
+namespace Fabric.WhatIf;
+
+/// <summary>The wording that the terminal, Markdown and the web UI have in common.</summary>
+internal static class WhatIfText
+{
+    public static string MarkOf(Effect effect) => effect switch
+    {
+        Effect.Break or Effect.Rollout => "✗",
+        Effect.Undecided => "?",
+        Effect.Source => "~",
+        _ => "+",
+    };
+
+    public static string HeadingOf(Effect effect, int count) => effect switch
+    {
+        Effect.Break => $"{Count(count, "connection")} would break",
+        Effect.Rollout => $"{Count(count, "connection")} would break during the rollout",
+        Effect.Undecided => $"{Count(count, "connection")} can't be decided",
+        Effect.Source => $"{Count(count, "connection")} would get another source address",
+        _ => $"{Count(count, "connection")} would become possible",
+    };
+
+    /// <summary>The findings that are not accepted, by effect.</summary>
+    public static IEnumerable<IGrouping<Effect, ChangeFinding>> Sections(WhatIfResult result) =>
+        result.Findings.Where(finding => finding.Accepted is null).GroupBy(finding => finding.Effect);
+
+    /// <summary>The answer in one line.</summary>
+    public static string Summary(WhatIfResult result)
+    {
+        var counts = Sections(result).ToDictionary(section => section.Key, section => section.Count());
+        string[] breaks = [.. counts.Where(count => count.Key <= Effect.Rollout).Select(count => HeadingOf(count.Key, count.Value))];
+        return breaks.Length > 0 ? $"✗ {string.Join(", and ", breaks)}"
+            : counts.TryGetValue(Effect.Undecided, out var undecided) ? $"? {HeadingOf(Effect.Undecided, undecided)}"
+            : result.Missing.Any(missing => missing.Accepted is null) ? "? no recorded connection would break, but records are missing"
+            : result.Findings.Any(finding => finding.Effect <= Effect.Undecided) ? "✓ only accepted connections would break"
+            : result.Changes.IsEmpty ? "✓ no evaluated object would change"
+            : "✓ no recorded connection would break";
+    }
+
+    /// <summary>What was evaluated, and for which period.</summary>
+    public static string Coverage(WhatIfResult result) =>
+        $"{Count(result.Changes.Length, "changed object")}, evaluated against {Count(result.Requests, "recorded connection")} on "
+        + string.Create(CultureInfo.InvariantCulture,
+            $"{Count(result.Nodes, "node")}, from the {Humanize.Duration(result.At - result.Since)} since {result.Since.UtcDateTime:yyyy-MM-dd HH:mm} UTC");
+
+    public static string Describe(OtherObject other) => $"{other.File}: {other.Id}{(other.Field is null ? $" is {other.Action}" : $": {other.Field} changes")}";
+
+    /// <summary>The missing records, and what to do about those that are not accepted.</summary>
+    public static IEnumerable<string> DescribeMissing(WhatIfResult result)
+    {
+        var lines = result.Missing.Select(m => $"node {m.Node}: {m.Reason}{(m.Accepted is null ? "" : $" (accepted: {m.Accepted})")}");
+        var open = result.Missing.Where(missing => missing.Accepted is null).ToArray();
+        var entry = open.All(missing => missing.GapSeconds is not null) ? "{node: '*', maxGap: DURATION}" : "{node: NAME}";
+        return open.Length == 0 ? lines : lines.Append($"→ to do without them, choose a later --since, or add {entry} to the file of --accept");
+    }
+
+    public static string Count(int number, string noun) => string.Create(CultureInfo.InvariantCulture, $"{number:n0} {noun}{(number == 1 ? "" : "s")}");
+}

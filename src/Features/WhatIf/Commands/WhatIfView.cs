@@ -1,0 +1,58 @@
+using Fabric.CommandLine.Output;
+
+namespace Fabric.WhatIf;
+
+/// <summary>Prints a prediction for a terminal.</summary>
+internal static class WhatIfView
+{
+    private const int MaxShown = 30;
+
+    /// <param name="showsAll">Whether to list everything, including the changed objects.</param>
+    public static void Write(WhatIfResult result, bool showsAll, TextOutput output)
+    {
+        var limit = showsAll ? int.MaxValue : MaxShown;
+        foreach (var section in WhatIfText.Sections(result))
+        {
+            output.Write($"{WhatIfText.HeadingOf(section.Key, section.Count())}:\n");
+            foreach (var finding in section.Take(limit))
+                Write(finding, result.At, output);
+            WriteRest(section.Count() - limit, output);
+        }
+        WriteList("Accepted", [.. result.Findings.Where(f => f.Accepted is not null).Select(f => $"{f.Route()}: {f.Reason} ({f.Accepted})")]);
+        WriteList("Missing records", [.. WhatIfText.DescribeMissing(result)]);
+        WriteList("Not evaluated", [.. result.NotEvaluated.Select(WhatIfText.Describe)]);
+        WriteList("Changed", showsAll ? [.. result.Changes.Select(change => $"{change.File}: {change.Id} is {change.Action}")] : []);
+        WriteList("Not known", [.. result.Limits]);
+        if (!result.Changes.IsEmpty)
+            output.WriteLine(WhatIfText.Coverage(result));
+        output.WriteLine(WhatIfText.Summary(result));
+
+        void WriteList(string heading, string[] lines)
+        {
+            if (lines.Length == 0)
+                return;
+            output.Write($"{heading}:\n");
+            foreach (var line in lines.Take(limit))
+                output.Write($"  {line}\n");
+            WriteRest(lines.Length - limit, output);
+        }
+    }
+
+    private static void Write(ChangeFinding finding, DateTimeOffset now, TextOutput output)
+    {
+        var seen = finding.Last is { } last && now - last > TimeSpan.FromHours(1) ? $" (last seen {Humanize.Duration(now - last)} ago)" : "";
+        output.Write($"{WhatIfText.MarkOf(finding.Effect)} {finding.Route()}: {finding.Reason}{seen}\n");
+        foreach (var field in finding.Fields)
+            output.Write($"    {field}\n");
+        if (finding.Remedy is { } remedy)
+            output.Write($"    → {remedy}\n");
+    }
+
+    /// <summary>Ends a list.</summary>
+    private static void WriteRest(int hidden, TextOutput output)
+    {
+        if (hidden > 0)
+            output.Write($"  … and {hidden} more: --verbose shows all\n");
+        output.WriteLine();
+    }
+}
