@@ -25,6 +25,11 @@ if (words is ["journals"] && into is not null)
     Console.WriteLine($"{await MadeUpCluster.Large.WriteAsync(into):n0} events of 200 nodes in {Path.GetFullPath(into)}/*/journal.db");
     return 0;
 }
+if (words is [WhatIfRun.Command])
+{
+    await WhatIfRun.ServeAsync();
+    return 0;
+}
 
 // One class per benchmark; each adds rows to the table, and nothing is asserted.
 var benchmarks = new (string Name, bool NeedsLab, Func<Results, Task> Run)[]
@@ -63,6 +68,7 @@ var benchmarks = new (string Name, bool NeedsLab, Func<Results, Task> Run)[]
     ("cluster", true, results => LargeClusterBenchmark.RunAsync(results, nodes, rounds)),
     ("memory", true, results => MemoryBenchmark.RunAsync(results, rounds)),
     ("diagnosis", true, results => DiagnosisBenchmark.RunAsync(results, rounds)),
+    ("what-if", false, results => new WhatIfBenchmark(results).RunAsync()),
     ("archive-year", false, results => new ArchiveYearBenchmark(results).RunAsync()),
     ("archive", true, results => new ArchiveBenchmark(results, rounds).RunAsync()),
     ("churn", true, ChurnBenchmark.RunAsync),
