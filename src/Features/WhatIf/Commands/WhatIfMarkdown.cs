@@ -21,9 +21,11 @@ internal static partial class WhatIfMarkdown
             lines.AddRange([$"#### {WhatIfText.MarkOf(section.Key)} {WhatIfText.HeadingOf(section.Key, section.Count())}", ""]);
             lines.AddRange([.. section.Take(MaxShown).SelectMany(LinesOf), .. Rest(section.Count())]);
         }
-        string[] missing = [.. WhatIfText.DescribeMissing(result)];
+        string[] missing = [.. result.Missing.Select(WhatIfText.Describe)];
         if (missing.Length > 0)
             lines.AddRange(["#### ? Missing records", "", .. Items(missing)]);
+        if (WhatIfText.RemedyForMissing(result) is { } remedy)
+            lines.AddRange([$"Remedy: {Code(remedy)}", ""]);
         lines.AddRange(Folded("Accepted", [.. result.Findings.Where(f => f.Accepted is not null).Select(f => $"{f.Route()}: {f.Reason} ({f.Accepted})")]));
         lines.AddRange(Folded("Not evaluated", [.. result.NotEvaluated.Select(WhatIfText.Describe)]));
         lines.AddRange(Folded("Not known", [.. result.Limits]));

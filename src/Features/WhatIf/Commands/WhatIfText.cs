@@ -48,13 +48,15 @@ internal static class WhatIfText
 
     public static string Describe(OtherObject other) => $"{other.File}: {other.Id}{(other.Field is null ? $" is {other.Action}" : $": {other.Field} changes")}";
 
-    /// <summary>The missing records, and what to do about those that are not accepted.</summary>
-    public static IEnumerable<string> DescribeMissing(WhatIfResult result)
+    public static string Describe(MissingRecords missing) =>
+        $"node {missing.Node}: {missing.Reason}{(missing.Accepted is null ? "" : $" (accepted: {missing.Accepted})")}";
+
+    /// <summary>What to do about the missing records that are not accepted; null if there are none.</summary>
+    public static string? RemedyForMissing(WhatIfResult result)
     {
-        var lines = result.Missing.Select(m => $"node {m.Node}: {m.Reason}{(m.Accepted is null ? "" : $" (accepted: {m.Accepted})")}");
         var open = result.Missing.Where(missing => missing.Accepted is null).ToArray();
         var entry = open.All(missing => missing.GapSeconds is not null) ? "{node: '*', maxGap: DURATION}" : "{node: NAME}";
-        return open.Length == 0 ? lines : lines.Append($"→ to do without them, choose a later --since, or add {entry} to the file of --accept");
+        return open.Length == 0 ? null : $"to do without them, choose a later --since, or add {entry} to the file of --accept";
     }
 
     public static string Count(int number, string noun) => string.Create(CultureInfo.InvariantCulture, $"{number:n0} {noun}{(number == 1 ? "" : "s")}");

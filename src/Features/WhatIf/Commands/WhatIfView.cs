@@ -19,7 +19,7 @@ internal static class WhatIfView
             WriteRest(section.Count() - limit, output);
         }
         WriteList("Accepted", [.. result.Findings.Where(f => f.Accepted is not null).Select(f => $"{f.Route()}: {f.Reason} ({f.Accepted})")]);
-        WriteList("Missing records", [.. WhatIfText.DescribeMissing(result)]);
+        WriteList("Missing records", [.. result.Missing.Select(WhatIfText.Describe)], WhatIfText.RemedyForMissing(result));
         WriteList("Not evaluated", [.. result.NotEvaluated.Select(WhatIfText.Describe)]);
         WriteList("Changed", showsAll ? [.. result.Changes.Select(change => $"{change.File}: {change.Id} is {change.Action}")] : []);
         WriteList("Not known", [.. result.Limits]);
@@ -27,13 +27,15 @@ internal static class WhatIfView
             output.WriteLine(WhatIfText.Coverage(result));
         output.WriteLine(WhatIfText.Summary(result));
 
-        void WriteList(string heading, string[] lines)
+        void WriteList(string heading, string[] lines, string? remedy = null)
         {
             if (lines.Length == 0)
                 return;
             output.Write($"{heading}:\n");
             foreach (var line in lines.Take(limit))
                 output.Write($"  {line}\n");
+            if (remedy is not null)
+                output.Write($"  → {remedy}\n");
             WriteRest(lines.Length - limit, output);
         }
     }
