@@ -12,9 +12,9 @@ public sealed class ServedPage : IAsyncDisposable
 
     private ServedPage(UiCommand command, Chromium chromium, string storage) => (_command, _chromium, _storage) = (command, chromium, storage);
 
-    public static async Task<ServedPage> ServeAsync(Chromium chromium, IEnumerable<string> journals)
+    public static async Task<ServedPage> ServeAsync(Chromium chromium, IEnumerable<string> journals, params string[] options)
     {
-        var command = await UiCommand.StartAsync(journals);
+        var command = await UiCommand.StartAsync(journals, options);
         await using var first = await Window.OpenAsync(chromium);
         await first.Page.GotoAsync($"{command.Link}");
         await Expect(first.Page.GetByRole(AriaRole.Navigation)).ToBeVisibleAsync();

@@ -19,9 +19,9 @@ public sealed class UiCommand : IDisposable
 
     public int Pid => _process.Id;
 
-    public static async Task<UiCommand> StartAsync(IEnumerable<string> journals)
+    public static async Task<UiCommand> StartAsync(IEnumerable<string> journals, params string[] options)
     {
-        var start = new ProcessStartInfo(Shipped.Tool, ["ui", .. journals.SelectMany(j => new[] { "--journal", j })])
+        var start = new ProcessStartInfo(Shipped.Tool, ["ui", .. journals.SelectMany(j => new[] { "--journal", j }), .. options])
         {
             RedirectStandardOutput = true, RedirectStandardError = true,
         };

@@ -140,7 +140,7 @@ public class KubeletLab : IAsyncLifetime
     }
 
     /// <summary>The ready pods whose names begin so, once there are that many.</summary>
-    internal async Task<IReadOnlyList<LabSandbox>> RunningAsync(string prefix, int count = 1)
+    internal async Task<IReadOnlyList<LabSandbox>> RunningAsync(string prefix, int count = 1, string? ns = null)
     {
         var pods = new List<LabSandbox>();
         await LabWait.UntilAsync(async () =>
@@ -148,7 +148,7 @@ public class KubeletLab : IAsyncLifetime
             pods.Clear();
             foreach (var runtime in Kubelets.Select(kubelet => kubelet.Runtime))
                 pods.AddRange(await runtime.ReadyPodsAsync());
-            pods.RemoveAll(pod => !pod.IsReady || !pod.Name.StartsWith(prefix, StringComparison.Ordinal));
+            pods.RemoveAll(pod => !pod.IsReady || !pod.Name.StartsWith(prefix, StringComparison.Ordinal) || ns is not null && pod.Namespace != ns);
             return pods.Count == count;
         }, $"{count} pods {prefix} run", TimeSpan.FromMinutes(2));
         return pods;

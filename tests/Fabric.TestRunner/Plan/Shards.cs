@@ -24,7 +24,7 @@ internal static class Shards
         ("operations", 20, Needs.Images, ["DocumentedOperation"]),
         ("install", 15, Needs.Images, ["Helm/Helm", "OvsInPod"]),
         ("migration", 15, Needs.Images, ["*/FlannelMigration", "Kubelet"]),
-        ("guides", 20, Needs.Images, ["GuideExample", "Routing/RoutingGuide", "Services/KubeletService", "Egress/KubeletEgress"]),
+        ("guides", 20, Needs.Images, ["GuideExample", "Routing/RoutingGuide", "Services/KubeletService", "Egress/KubeletEgress", "WhatIf/KubeletWhatIf"]),
         ("ip-pools-guide", 10, Needs.Images, ["IpPools/KubeletPool"]),
         ("ip-pools", 10, Needs.None, ["IpPools/*"]),
         ("packages", 10, Needs.Images | Needs.Package, ["Image", "ImageContent", "Package"]),
