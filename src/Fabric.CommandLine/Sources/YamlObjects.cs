@@ -1,4 +1,5 @@
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using Fabric.Kubernetes;
 using YamlDotNet.RepresentationModel;
 
@@ -30,6 +31,17 @@ public static class YamlObjects
     private static IEnumerable<JsonElement> ObjectsIn(JsonElement o) =>
         o.TryGetProperty("kind", out var kind) && kind.ValueKind == JsonValueKind.String && kind.GetString()!.EndsWith("List", StringComparison.Ordinal)
         && o.TryGetProperty("items", out var items) && items.ValueKind == JsonValueKind.Array
-            ? items.EnumerateArray().SelectMany(item => item.ValueKind == JsonValueKind.Object ? ObjectsIn(item) : [item])
+            ? items.EnumerateArray().SelectMany(item => item.ValueKind == JsonValueKind.Object ? ObjectsIn(WithKindOf(o, item)) : [item])
             : [o];
+
+    /// <summary>The API server leaves out the kind of the items in a list such as ServiceList.</summary>
+    private static JsonElement WithKindOf(JsonElement list, JsonElement item)
+    {
+        var kind = list.GetProperty("kind").GetString()![..^"List".Length];
+        if (kind.Length == 0 || item.TryGetProperty("kind", out _) || !list.TryGetProperty("apiVersion", out var version))
+            return item;
+        var typed = JsonObject.Create(item)!;
+        (typed["apiVersion"], typed["kind"]) = ($"{version}", kind);
+        return JsonElement.Parse(typed.ToJsonString());
+    }
 }

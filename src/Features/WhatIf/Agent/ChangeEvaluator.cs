@@ -21,6 +21,7 @@ internal sealed class ChangeEvaluator(IKubernetesReader api, IClusterRecords clu
         {
             change = team?.Restrict(change) ?? change;
             var live = await ReadObjectsAsync(change, cancellationToken);
+            ObjectChanges.CheckTarget(change, live);
             return new WhatIfReport(await EvaluateAsync(change, live, since, team, isPolicyTest: false, cancellationToken)).Build();
         }, cancellationToken);
 
@@ -84,7 +85,8 @@ internal sealed class ChangeEvaluator(IKubernetesReader api, IClusterRecords clu
         var scenario = new Scenario(change, live, await cluster.ReadLayoutAsync(), isPolicyTest);
         await scenario.ReadPodsAsync(api, cancellationToken);
         // A policy test also counts the connections of policies that stay as they are.
-        var namespaces = scenario.NamespacesOf(isPolicyTest ? scenario.Objects : scenario.Changes.Values);
+        var namespaces = scenario.NamespacesOf(isPolicyTest ? scenario.Objects : scenario.Changes.Values)
+            ?.Union(ApplyDoubts.EndpointsOf(change).Select(entry => entry.Service.Namespace!));
         var records = await cluster.ReadAsync(new RequestQuery(since, namespaces, IsByWorkload: !isPolicyTest, Limit: 0), cancellationToken);
         records = team is null ? records : records with { Nodes = [.. records.Nodes.Select(team.Restrict)] };
         var resolved = new RequestResolver(scenario, records.Nodes, isByWorkload: !isPolicyTest).Resolve();

@@ -22,4 +22,16 @@ public static class JsonPaths
 
     public static bool AreEqual(JsonElement? one, JsonElement? other) =>
         one is { } first && other is { } second ? JsonElement.DeepEquals(first, second) : one is null && other is null;
+
+    /// <summary>Whether a value has all fields of another, and perhaps more. A missing field has the zero value, which the API server omits.</summary>
+    public static bool Includes(JsonElement? whole, JsonElement? part) => (whole, part) switch
+    {
+        (_, null or { ValueKind: JsonValueKind.Null }) => true,
+        (_, { ValueKind: JsonValueKind.Object } fields) => fields.EnumerateObject().All(field => Includes(whole?.At(field.Name), field.Value)),
+        ({ ValueKind: JsonValueKind.Array } all, { ValueKind: JsonValueKind.Array } items) =>
+            all.GetArrayLength() == items.GetArrayLength() && all.EnumerateArray().Zip(items.EnumerateArray()).All(pair => Includes(pair.First, pair.Second)),
+        (null, { } value) => value.GetRawText() is "[]" or "false" or "0" or "\"\"",
+        // A quantity that was written as a number comes back as a string.
+        _ => $"{whole}" == $"{part}",
+    };
 }

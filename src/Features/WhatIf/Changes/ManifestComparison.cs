@@ -14,15 +14,19 @@ internal static class ManifestComparison
     {
         var (objects, others) = (new List<ProposedObject>(), new List<OtherObject>());
         var remaining = (previous ?? []).DistinctBy(KeyOf).ToDictionary(KeyOf);
+        var hasDifference = false;
         foreach (var manifest in proposed)
         {
-            if (remaining.Remove(KeyOf(manifest), out var old) && JsonPaths.AreEqual(old.Json, manifest.Json))
-                continue;
+            var isEqual = remaining.Remove(KeyOf(manifest), out var old) && JsonPaths.AreEqual(old.Json, manifest.Json);
+            hasDifference |= !isEqual;
             if (manifest.Kind is { } kind)
                 objects.Add(Applied(kind, manifest, old));
-            else
+            else if (!isEqual)
                 others.Add(new(manifest.Id, manifest.File, previous is null ? ObjectAction.Applied : old is null ? ObjectAction.Added : ObjectAction.Changed));
         }
+        // A release applies its unchanged objects too, but equal versions cause no release.
+        if (!hasDifference && remaining.Count == 0)
+            objects.Clear();
         foreach (var gone in remaining.Values.Where(manifest => !IsKept(manifest)))
         {
             if (gone.Kind is { } kind)
@@ -31,28 +35,44 @@ internal static class ManifestComparison
                 others.Add(new OtherObject(gone.Id, gone.File, ObjectAction.Deleted));
         }
         objects.AddRange(deleted.Select(text => new ProposedObject(ParseId(text, ns), "--delete", MustExist: true)));
-        return new ProposedChange(ns, [.. objects], [.. drained.Distinct()], [.. others], HasBase: previous is not null);
+        var nodes = drained.Select(node => node.Split('/') is ["node" or "nodes" or "no", var name] ? name : node).Distinct();
+        return new ProposedChange(ns, [.. objects], [.. nodes], [.. others], HasBase: previous is not null);
     }
 
     private static (bool IsEvaluated, ObjectId Id) KeyOf(ManifestObject manifest) => (manifest.Kind is not null, manifest.Id);
 
     private static ProposedObject Applied(EvaluatedKind kind, ManifestObject manifest, ManifestObject? old)
     {
-        var hasNewTemplate = kind.Role == KindRole.Workload && old is not null
-            && !JsonPaths.AreEqual(old.Json.At(kind.TemplatePath.AsSpan()), manifest.Json.At(kind.TemplatePath.AsSpan()));
-        return new ProposedObject(
-            manifest.Id, manifest.File, ObjectPruner.Prune(kind, manifest.Json), old is null ? null : ObjectPruner.Prune(kind, old.Json), hasNewTemplate);
+        // The agents don't list these kinds, and no new template replaces their pods.
+        old ??= kind.Name is EvaluatedKind.Job or EvaluatedKind.ReplicaSet && IsExported(manifest) ? manifest : null;
+        var hasNewTemplate = kind.Role == KindRole.Workload && old is not null && !HaveSameTemplate(kind, old, manifest);
+        var runsFirst = AnnotationOf(manifest, "helm.sh/hook")?.Contains("pre-upgrade", StringComparison.Ordinal) == true
+            || AnnotationOf(manifest, "argocd.argoproj.io/hook")?.Contains("PreSync", StringComparison.Ordinal) == true;
+        return new ProposedObject(manifest.Id, manifest.File, ObjectPruner.Prune(kind, manifest.Json), old is null ? null : ObjectPruner.Prune(kind, old.Json),
+            hasNewTemplate, RunsFirst: runsFirst);
     }
+
+    private static bool IsExported(ManifestObject manifest) => manifest.Json.At("metadata", "uid") is not null;
+
+    /// <summary>An export also has the API server's defaults, which are no change.</summary>
+    private static bool HaveSameTemplate(EvaluatedKind kind, ManifestObject old, ManifestObject manifest)
+    {
+        var (before, after) = (old.Json.At(kind.TemplatePath.AsSpan()), manifest.Json.At(kind.TemplatePath.AsSpan()));
+        return (IsExported(old), IsExported(manifest)) switch
+        {
+            (true, false) => JsonPaths.Includes(before, after),
+            (false, true) => JsonPaths.Includes(after, before),
+            _ => JsonPaths.AreEqual(before, after),
+        };
+    }
+
+    private static string? AnnotationOf(ManifestObject manifest, string name) => manifest.Json.TextAt("metadata", "annotations", name);
 
     /// <summary>Whether Helm, Argo CD or Flux leaves the object in the cluster when its manifest is removed.</summary>
-    private static bool IsKept(ManifestObject manifest)
-    {
-        return Annotation("helm.sh/resource-policy") == "keep" || Annotation("helm.sh/hook") is not null
-            || Annotation("argocd.argoproj.io/sync-options")?.Contains("Prune=false", StringComparison.Ordinal) == true
-            || Annotation("kustomize.toolkit.fluxcd.io/prune") == "disabled";
-
-        string? Annotation(string name) => manifest.Json.TextAt("metadata", "annotations", name);
-    }
+    private static bool IsKept(ManifestObject manifest) =>
+        AnnotationOf(manifest, "helm.sh/resource-policy") == "keep" || AnnotationOf(manifest, "helm.sh/hook") is not null
+        || AnnotationOf(manifest, "argocd.argoproj.io/sync-options")?.Contains("Prune=false", StringComparison.Ordinal) == true
+        || AnnotationOf(manifest, "kustomize.toolkit.fluxcd.io/prune") == "disabled";
 
     private static ObjectId ParseId(string text, string ns)
     {

@@ -21,6 +21,8 @@ public static class ManifestValidator
         var pruned = ObjectPruner.Prune(kind, manifest);
         if (FindNullElement(pruned, "") is { } path)
             return [$"{path} is empty: remove it, or give it a value"];
+        if (kind.Role == KindRole.Service && FindServiceMistake(pruned) is { } mistake)
+            return [mistake];
         try
         {
             _ = pruned.Deserialize(NamespaceObject.Resource.Json);
@@ -43,6 +45,16 @@ public static class ManifestValidator
 
     public static string WrongType(JsonException e) =>
         $"{e.Path?.TrimStart('$', '.')} has the wrong type: write ports and replicas as numbers, and put labels such as \"1\" or \"true\" in quotation marks";
+
+    /// <summary>The common mistakes that the typed reader would accept, or not explain.</summary>
+    private static string? FindServiceMistake(JsonElement service)
+    {
+        if (service.At("spec", "selector", "matchLabels") is { ValueKind: JsonValueKind.Object })
+            return "spec.selector has matchLabels: write a Service's labels directly below selector";
+        var ports = service.At("spec", "ports") is { ValueKind: JsonValueKind.Array } list ? list.EnumerateArray().ToArray() : [];
+        var quoted = Array.FindIndex(ports, port => port.TextAt("targetPort") is { Length: > 0 } target && target.All(char.IsAsciiDigit));
+        return quoted < 0 ? null : $"spec.ports[{quoted}].targetPort is a number in quotation marks, which counts as a name: remove them";
+    }
 
     private static IEnumerable<string> CheckService(ServiceSpec? spec)
     {

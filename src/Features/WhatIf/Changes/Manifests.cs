@@ -16,7 +16,7 @@ internal sealed record ManifestObject(ObjectId Id, EvaluatedKind? Kind, string F
 /// <param name="validates">False for a previous version, whose mistakes the change may correct.</param>
 internal sealed class Manifests(string ns, bool validates)
 {
-    public const string StandardInput = "-";
+    public const string StandardInput = "-", NoKind = "an object without kind";
 
     private const string SourceComment = "# Source: ";
 
@@ -58,7 +58,9 @@ internal sealed class Manifests(string ns, bool validates)
         }
         catch (FormatException e)
         {
-            _errors.Add($"{file}, {e.Message}");
+            var hint = text.Contains("{{", StringComparison.Ordinal) ? ". If it is a template, render it first"
+                : text.Contains("\n\t", StringComparison.Ordinal) ? ". Indent with spaces, not with tabs" : "";
+            _errors.Add($"{file}, {e.Message.TrimEnd('.')}{hint}");
         }
         return this;
     }
@@ -104,16 +106,24 @@ internal sealed class Manifests(string ns, bool validates)
     private static bool IsUnusedHook(JsonElement json) => json.TextAt("metadata", "annotations", "helm.sh/hook") is { } hooks
         && !hooks.Contains("upgrade", StringComparison.Ordinal) && !hooks.Contains("install", StringComparison.Ordinal);
 
+    /// <summary>An export also has the objects that controllers derive from the others.</summary>
+    private static bool IsDerived(JsonElement json) =>
+        json.TextAt("kind") is EvaluatedKind.Pod or EvaluatedKind.ReplicaSet or EvaluatedKind.Job or "EndpointSlice"
+        && json.At("metadata", "ownerReferences") is { ValueKind: JsonValueKind.Array } owners
+        && owners.EnumerateArray().Any(owner => owner.At("controller")?.ValueKind == JsonValueKind.True);
+
     private void Add(string file, JsonElement json, string place)
     {
-        if (IsUnusedHook(json))
+        if (IsUnusedHook(json) || IsDerived(json))
             return;
         var hasGeneratedName = json.At("metadata", "name") is null && json.TextAt("metadata", "generateName") is not null;
         var kind = hasGeneratedName ? null : EvaluatedKind.Of(json);
-        var id = kind?.IdOf(json, ns) ?? new ObjectId(json.TextAt("kind") ?? "an object without kind", json.TextAt("metadata", "namespace"),
+        var id = kind?.IdOf(json, ns) ?? new ObjectId(json.TextAt("kind") ?? NoKind, json.TextAt("metadata", "namespace"),
             json.TextAt("metadata", "name") ?? json.TextAt("metadata", "generateName") ?? "");
         if (kind is not null && validates)
             _errors.AddRange(ManifestValidator.Check(kind, json, ns).Select(problem => $"{place} ({id}): {problem}"));
+        if (validates && EvaluatedKind.Parse(id.Kind) is { } meant && meant.Name != id.Kind && json.TextAt("apiVersion") == meant.ApiVersion)
+            _errors.Add($"{place}: kind is {id.Kind}: must be {meant.Name}");
         _objects[(kind is null ? json.TextAt("apiVersion")?.Split('/')[0] : null, id)] = new ManifestObject(id, kind, file, json);
     }
 }

@@ -24,8 +24,10 @@ public sealed record ProposedChange(
 /// <param name="Base">Its previous manifest; null if that is not known.</param>
 /// <param name="HasNewTemplate">Whether a workload's pod template differs from the base in any field, including those that were pruned.</param>
 /// <param name="MustExist">Whether the user has named it for deletion, so that its absence is a mistake.</param>
+/// <param name="RunsFirst">Whether it is a hook that is applied, and finishes, before all other objects.</param>
 public sealed record ProposedObject(
-    ObjectId Id, string File, JsonElement? Manifest = null, JsonElement? Base = null, bool HasNewTemplate = false, bool MustExist = false);
+    ObjectId Id, string File, JsonElement? Manifest = null, JsonElement? Base = null, bool HasNewTemplate = false, bool MustExist = false,
+    bool RunsFirst = false);
 
 /// <summary>An object, or a field of one, that is not evaluated.</summary>
 /// <param name="Action">added, changed, deleted, or applied if its previous version is not known.</param>
@@ -36,4 +38,7 @@ public sealed record OtherObject(ObjectId Id, string File, string Action, string
 public static class ObjectAction
 {
     public const string Added = "added", Changed = "changed", Deleted = "deleted", Applied = "applied", Drained = "drained";
+
+    /// <summary>Its manifest is unchanged, and would undo a change that was made in the cluster.</summary>
+    public const string Reverted = "reverted";
 }

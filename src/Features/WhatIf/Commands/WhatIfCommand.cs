@@ -55,6 +55,8 @@ internal sealed class WhatIfCommand(CommonOptions common)
         Description = "The output format. markdown is for a pull request's comment", HelpName = "table|json|markdown", DefaultValueFactory = _ => "table",
     };
 
+    private readonly Option<bool> _recursive = new("--recursive", "-R") { Description = "As for kubectl. Subfolders are always read", Hidden = true };
+
     private readonly Option<bool> _input = new("--input") { Description = $"Read a {nameof(WhatIfInput)} from standard input", Hidden = true };
 
     public static string[] Examples { get; } =
@@ -103,7 +105,7 @@ internal sealed class WhatIfCommand(CommonOptions common)
             Exit code {ExitCode.WouldBlock}: a connection would break. {ExitCode.Unreachable}: none is known to, but one is undecided or records are missing.
             """)
         {
-            _files, _base, _deleted, _drained, _namespace, _since, _accept, _failOn, _output, _input,
+            _files, _base, _deleted, _drained, _namespace, _since, _accept, _failOn, _output, _recursive, _input,
         };
         command.SetAction(RunAsync);
         return command;
@@ -159,7 +161,7 @@ internal sealed class WhatIfCommand(CommonOptions common)
         var proposed = (await new Manifests(ns, validates: true).AddFilesAsync("-f", files, cancellationToken)).Build();
         var old = (await new Manifests(ns, validates: false).AddFilesAsync("--base", previous, cancellationToken)).Build();
         // A renderer that fails in a pipe leaves no objects, which must pass neither as a harmless change nor as a known base.
-        if (files.Length > 0 && old.IsEmpty && proposed.IsEmpty)
+        if (files.Length > 0 && (proposed.IsEmpty ? old.IsEmpty : proposed.All(manifest => manifest.Id.Kind == Manifests.NoKind)))
             throw new CommandException(ExitCode.Usage, $"there is no object in {string.Join(", ", files)}: check the command that renders the manifests");
         var change = ManifestComparison.Compare(ns, proposed, old.IsEmpty ? null : old, deleted, drained);
         return new WhatIfInput(change, await ReadAcceptedAsync(parsed, cancellationToken));

@@ -26,7 +26,7 @@ internal static partial class WhatIfMarkdown
             lines.AddRange(["#### ? Missing records", "", .. Items(missing)]);
         if (WhatIfText.RemedyForMissing(result) is { } remedy)
             lines.AddRange([$"Remedy: {Code(remedy)}", ""]);
-        lines.AddRange(Folded("Accepted", [.. result.Findings.Where(f => f.Accepted is not null).Select(f => $"{f.Route()}: {f.Reason} ({f.Accepted})")]));
+        lines.AddRange(Folded("Accepted", [.. WhatIfText.Accepted(result)]));
         lines.AddRange(Folded("Not evaluated", [.. result.NotEvaluated.Select(WhatIfText.Describe)]));
         lines.AddRange(Folded("Not known", [.. result.Limits]));
         // Each block ends with an empty line, which the last one does not need.

@@ -44,12 +44,15 @@ internal static class WhatIfText
     public static string Coverage(WhatIfResult result) =>
         $"{Count(result.Changes.Length, "changed object")}, evaluated against {Count(result.Requests, "recorded connection")} on "
         + string.Create(CultureInfo.InvariantCulture,
-            $"{Count(result.Nodes, "node")}, from the {Humanize.Duration(result.At - result.Since)} since {result.Since.UtcDateTime:yyyy-MM-dd HH:mm} UTC");
+            $"{Count(result.Nodes, "node")}, in the {Humanize.Duration(result.At - result.Since)} since {result.Since.UtcDateTime:yyyy-MM-dd HH:mm} UTC");
 
     public static string Describe(OtherObject other) => $"{other.File}: {other.Id}{(other.Field is null ? $" is {other.Action}" : $": {other.Field} changes")}";
 
     public static string Describe(MissingRecords missing) =>
-        $"node {missing.Node}: {missing.Reason}{(missing.Accepted is null ? "" : $" (accepted: {missing.Accepted})")}";
+        $"node {missing.Node}: {missing.Reason}{AcceptedText(missing.Accepted)}";
+
+    public static IEnumerable<string> Accepted(WhatIfResult result) =>
+        result.Findings.Where(finding => finding.Accepted is not null).Select(f => $"{f.Route()}: {f.Reason}{AcceptedText(f.Accepted)}");
 
     /// <summary>What to do about the missing records that are not accepted; null if there are none.</summary>
     public static string? RemedyForMissing(WhatIfResult result)
@@ -60,4 +63,6 @@ internal static class WhatIfText
     }
 
     public static string Count(int number, string noun) => string.Create(CultureInfo.InvariantCulture, $"{number:n0} {noun}{(number == 1 ? "" : "s")}");
+
+    private static string AcceptedText(string? reason) => reason switch { null => "", "" => " (accepted)", _ => $" (accepted: {reason})" };
 }

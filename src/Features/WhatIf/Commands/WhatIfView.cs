@@ -18,7 +18,7 @@ internal static class WhatIfView
                 Write(finding, result.At, output);
             WriteRest(section.Count() - limit, output);
         }
-        WriteList("Accepted", [.. result.Findings.Where(f => f.Accepted is not null).Select(f => $"{f.Route()}: {f.Reason} ({f.Accepted})")]);
+        WriteList("Accepted", [.. WhatIfText.Accepted(result)]);
         WriteList("Missing records", [.. result.Missing.Select(WhatIfText.Describe)], WhatIfText.RemedyForMissing(result));
         WriteList("Not evaluated", [.. result.NotEvaluated.Select(WhatIfText.Describe)]);
         WriteList("Changed", showsAll ? [.. result.Changes.Select(change => $"{change.File}: {change.Id} is {change.Action}")] : []);

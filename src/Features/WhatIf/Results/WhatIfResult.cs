@@ -24,7 +24,7 @@ public sealed record WhatIfResult(
     ImmutableArray<OtherObject> NotEvaluated,
     ImmutableArray<string> Limits);
 
-/// <param name="Action">added, changed, deleted or drained.</param>
+/// <param name="Action">added, changed, reverted, deleted or drained.</param>
 public sealed record ChangedObject(ObjectId Id, string File, string Action);
 
 /// <param name="Accepted">The reason in the file of accepted findings; null unless that lists the node.</param>
@@ -76,7 +76,8 @@ public enum Effect
 /// <param name="Change">Null if the whole object would be added, deleted or drained.</param>
 public sealed record ResponsibleField(string File, ObjectId Object, string Action, FieldChange? Change = null)
 {
-    public override string ToString() => Change is null ? $"{File}: {Object} is {Action}" : $"{File}: {Object}: {Change}";
+    public override string ToString() => Change is null ? $"{File}: {Object} is {Action}"
+        : $"{File}: {Object}: {Change}{(Action == ObjectAction.Reverted ? " (the unchanged manifest undoes a change in the cluster)" : "")}";
 }
 
 /// <summary>As in <see cref="AdminJson"/>, every property is always present.</summary>

@@ -128,10 +128,10 @@ internal sealed class ChangeLab(bool isV6 = false) : IClusterRecords
             .PatchAsync(kind, ns, name, new ApiPatch.Merge(Encoding.UTF8.GetBytes(patch)), subresource, default).GetAwaiter().GetResult();
 
     public async Task<WhatIfResult> PredictAsync(string manifests, string? previous = null, string[]? deleted = null, string[]? drained = null,
-        bool asTeam = false)
+        bool asTeam = false, string ns = Shop)
     {
-        var change = ManifestComparison.Compare(Shop, new Manifests(Shop, validates: true).Add("new.yaml", manifests).Build(),
-            previous is null ? null : new Manifests(Shop, validates: false).Add("old.yaml", previous).Build(), deleted ?? [], drained ?? []);
+        var change = ManifestComparison.Compare(ns, new Manifests(ns, validates: true).Add("new.yaml", manifests).Build(),
+            previous is null ? null : new Manifests(ns, validates: false).Add("old.yaml", previous).Build(), deleted ?? [], drained ?? []);
         var sent = JsonSerializer.Deserialize(JsonSerializer.Serialize(change, WhatIfJson.Default.ProposedChange), WhatIfJson.Default.ProposedChange)!;
         using var evaluator = new ChangeEvaluator(new SimulatedKubernetesApi(Api), this, new NodeName(NodeA), _time);
         return await evaluator.PredictAsync(sent, Now - ProposedChange.DefaultPeriod, asTeam ? new TeamView(Shop, default) : null, default);

@@ -15,9 +15,15 @@ internal sealed record AppliedObject(ProposedObject Proposed, EvaluatedKind Kind
 {
     public ObjectId Id => Proposed.Id;
 
-    public string Action => After is null ? ObjectAction.Deleted : Before is null ? ObjectAction.Added : ObjectAction.Changed;
+    /// <summary>Whether the manifest that was last applied is known.</summary>
+    public bool HasPrevious { get; init; }
 
-    public bool IsChanged => Action != ObjectAction.Changed || !Fields.IsEmpty || Proposed.HasNewTemplate;
+    public string Action { get; } = After is null ? ObjectAction.Deleted
+        : Before is null ? ObjectAction.Added
+        : !Proposed.HasNewTemplate && JsonPaths.AreEqual(Proposed.Base, Proposed.Manifest) ? ObjectAction.Reverted
+        : ObjectAction.Changed;
+
+    public bool IsChanged => Before is null || After is null || !Fields.IsEmpty || Proposed.HasNewTemplate;
 }
 
 /// <summary>Applies a proposed change to copies of the live objects.</summary>
@@ -30,6 +36,24 @@ internal static class ObjectChanges
         // An object that is both applied and deleted is deleted.
         var objects = change.Objects.GroupBy(proposed => proposed.Id, (_, same) => same.Last());
         return [.. objects.Select(proposed => Apply(proposed, live, replacesPolicies)).OfType<AppliedObject>()];
+    }
+
+    /// <summary>In the wrong namespace or cluster, every change would look harmless.</summary>
+    /// <exception cref="WhatIfException">A namespace does not exist, or none of the previous objects does.</exception>
+    public static void CheckTarget(ProposedChange change, LiveObjects live)
+    {
+        var known = live.Objects.Keys.Concat(change.Objects.Select(proposed => proposed.Id)).Where(id => id.Kind == EvaluatedKind.Namespace)
+            .Select(id => id.Name).ToHashSet();
+        if (change.Objects.FirstOrDefault(proposed => proposed is { Manifest: not null, Id.Namespace: { } ns } && !known.Contains(ns)) is { } homeless)
+            throw Invalid(homeless, $"there is no namespace {homeless.Id.Namespace}: check -n and kubectl's context, or add the Namespace to the files");
+        var previous = change.Objects
+            .Where(proposed => proposed is { Base: not null, RunsFirst: false } && proposed.Id.Namespace == change.Namespace)
+            .Where(proposed => live.ListedKinds.Contains(proposed.Id.Kind)).ToArray();
+        if (previous is [var first, ..] && !previous.Any(proposed => live.Objects.ContainsKey(proposed.Id)))
+        {
+            throw Invalid(first, $"no object of --base exists in namespace {change.Namespace}: check -n and kubectl's context. "
+                + "Leave out --base for a first installation");
+        }
     }
 
     /// <returns>Null for the deletion of an object that is gone already.</returns>
@@ -49,7 +73,10 @@ internal static class ObjectChanges
         previous ??= live.LastApplied.TryGetValue(proposed.Id, out var lastApplied) && IsValid(kind, lastApplied) ? lastApplied : null;
         var isReplaced = replacesPolicies && kind.Role == KindRole.Policy;
         var after = ObjectMerge.Apply(kind, current, isReplaced ? current : previous, ObjectPruner.Prune(kind, manifest));
-        return new AppliedObject(proposed, kind, ElementOf(before), ElementOf(after), before is null ? [] : [.. FieldDiff.Compare(before, after)]);
+        return new AppliedObject(proposed, kind, ElementOf(before), ElementOf(after), before is null ? [] : [.. FieldDiff.Compare(before, after)])
+        {
+            HasPrevious = previous is not null,
+        };
     }
 
     private static JsonElement? ElementOf(JsonObject? json) => json is null ? null : JsonElement.Parse(json.ToJsonString());

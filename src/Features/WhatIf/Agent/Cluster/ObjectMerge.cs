@@ -8,6 +8,10 @@ internal static class ObjectMerge
 {
     private static readonly string[] s_allocatedServiceFields = ["clusterIP", "clusterIPs", "ipFamilies", "ipFamilyPolicy"];
 
+    /// <summary>The lists whose items kubectl and Helm merge by a key. They replace all others, and every list of a policy.</summary>
+    private static readonly Dictionary<string, string> s_serviceKeys = new() { ["ports"] = "port" },
+        s_workloadKeys = new() { ["containers"] = "name", ["initContainers"] = "name", ["ports"] = "containerPort" };
+
     /// <summary>A three-way merge: a field that the previous manifest had and the new one lacks is removed, and other managers' fields stay.</summary>
     /// <param name="previous">If null, the manifest replaces the spec, and other labels and annotations of the object stay.</param>
     public static JsonObject Apply(EvaluatedKind kind, JsonElement? live, JsonElement? previous, JsonElement manifest)
@@ -19,7 +23,8 @@ internal static class ObjectMerge
         var owned = previous is { } known ? JsonObject.Create(known)!.DeepClone().AsObject() : OwnedFieldsOf(current);
         owned.Remove("status");
         (owned["metadata"] as JsonObject)?.Remove("creationTimestamp");
-        var merged = Merge(current, owned, wanted)!.AsObject();
+        var keys = kind.Role switch { KindRole.Service => s_serviceKeys, KindRole.Workload => s_workloadKeys, _ => [] };
+        var merged = Merge(current, owned, wanted, keys)!.AsObject();
         if (kind.Role == KindRole.Service && merged["spec"] is JsonObject spec && current["spec"] is JsonObject currentSpec)
             KeepAllocated(spec, currentSpec);
         return WithDefaults(kind, merged);
@@ -55,17 +60,37 @@ internal static class ObjectMerge
         return owned;
     }
 
-    private static JsonNode? Merge(JsonNode? live, JsonNode? owned, JsonNode? wanted)
+    private static JsonNode? Merge(JsonNode? live, JsonNode? owned, JsonNode? wanted, Dictionary<string, string> keys)
     {
         if (live is not JsonObject liveFields || wanted is not (JsonObject or null))
             return wanted?.DeepClone() ?? (owned is null ? live?.DeepClone() : null);
         var (ownedFields, wantedFields, merged) = (owned as JsonObject ?? [], wanted as JsonObject ?? [], new JsonObject());
         foreach (var name in wantedFields.Concat(liveFields).Select(field => field.Key).Distinct())
         {
-            if (Merge(liveFields[name], ownedFields[name], wantedFields[name]) is { } value)
+            var value = keys.TryGetValue(name, out var key) && (liveFields[name], wantedFields[name]) is (JsonArray liveItems, JsonArray wantedItems)
+                ? MergeByKey(liveItems, ownedFields[name] as JsonArray ?? [], wantedItems, key, keys)
+                : Merge(liveFields[name], ownedFields[name], wantedFields[name], keys);
+            if (value is not null)
                 merged[name] = value;
         }
         return wanted is null && owned is not null && merged.Count == 0 ? null : merged;
+    }
+
+    /// <summary>Items that others have added stay. The tools disagree about a repeated key, which <see cref="ApplyDoubts"/> reports.</summary>
+    private static JsonNode MergeByKey(JsonArray live, JsonArray owned, JsonArray wanted, string key, Dictionary<string, string> keys)
+    {
+        if (new[] { live, owned, wanted }.Any(items => items.Any(item => item is not JsonObject) || items.DistinctBy(KeyOf).Count() < items.Count))
+            return wanted.DeepClone();
+        var (liveItems, ownedItems, wantedItems) = (live.ToDictionary(KeyOf), owned.ToDictionary(KeyOf), wanted.ToDictionary(KeyOf));
+        string[] kept = [.. wanted.Select(KeyOf).Union(live.Select(KeyOf).Except(ownedItems.Keys))];
+        // The order has no effect, and must not look like a change.
+        var ordered = kept.Length == live.Count && kept.All(liveItems.ContainsKey) ? live.Select(KeyOf) : kept;
+        return new JsonArray([.. ordered.Select(MergeItem)]);
+
+        JsonNode? MergeItem(string name) =>
+            Merge(liveItems.GetValueOrDefault(name), ownedItems.GetValueOrDefault(name), wantedItems.GetValueOrDefault(name), keys);
+
+        string KeyOf(JsonNode? item) => $"{item![key]}";
     }
 
     /// <summary>The server keeps the addresses of a Service, and each node port whose port keeps its name.</summary>

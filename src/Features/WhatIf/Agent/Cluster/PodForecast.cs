@@ -42,6 +42,8 @@ internal sealed class PodForecast
     public bool HasDowntime(Pod pod) => ChangeOf(pod) is { After: { } spec, HasNewTemplate: true } change && (change.HasNewSelector
         || spec.Strategy?.MayStopAll(spec.Replicas ?? 1) == true || change.Object.Kind.Name == EvaluatedKind.StatefulSet && spec.Replicas == 1);
 
+    public bool HasNewSelector(Pod pod) => ChangeOf(pod)?.HasNewSelector == true;
+
     /// <summary>The pod that takes its place; itself if nothing about it changes, and null if none does.</summary>
     public Pod? After(Pod pod)
     {

@@ -10,6 +10,7 @@ namespace Fabric.WhatIf.Agent;
 internal sealed class Scenario
 {
     private readonly Dictionary<ObjectId, WorkloadSpec> _workloads = [];
+    private readonly HashSet<ObjectId> _hooks;
 
     /// <param name="isPolicyTest">Whether the change's policies replace those of their names, and are enforced even in audit mode.</param>
     /// <exception cref="WhatIfException">The change is invalid.</exception>
@@ -19,10 +20,11 @@ internal sealed class Scenario
         if (change.Drained.Except(Nodes.Names).FirstOrDefault() is { } unknown)
             throw new WhatIfException($"--drain {unknown}: there is no such node; kubectl get nodes lists them", "body", unknown);
         Objects = ObjectChanges.Apply(change, live, replacesPolicies: isPolicyTest);
+        _hooks = [.. Objects.Where(applied => applied.Proposed.RunsFirst).Select(applied => applied.Id)];
         var parsed = new Dictionary<ObjectId, PolicyDefinition>();
         Now = new ObjectSet(live.Objects, ImmutableHashSet<ObjectId>.Empty, parsed);
         var named = Objects.Select(applied => applied.Id).ToHashSet();
-        Proposed = new ObjectSet(ProposedObjects(), isPolicyTest ? named : [], parsed.Where(policy => !named.Contains(policy.Key)).ToDictionary());
+        Proposed = new ObjectSet(LiveObjectsWith(Objects), isPolicyTest ? named : [], parsed.Where(policy => !named.Contains(policy.Key)).ToDictionary());
         Changes = Objects.Where(applied => applied.IsChanged || IsNewlyEnforced(applied.Id)).ToDictionary(applied => applied.Id);
 
         foreach (var (id, json) in live.Objects.Where(entry => EvaluatedKind.Named(entry.Key.Kind)!.Role == KindRole.Workload))
@@ -52,6 +54,10 @@ internal sealed class Scenario
     public ObjectSet Now { get; }
 
     public ObjectSet Proposed { get; }
+
+    /// <summary>The objects while the hooks run that precede the change.</summary>
+    public ObjectSet WithHooks => field ??=
+        new ObjectSet(LiveObjectsWith(Objects.RemoveAll(applied => !applied.Proposed.RunsFirst)), ImmutableHashSet<ObjectId>.Empty, []);
 
     /// <summary>The keys of pod labels that policies and EgressAddresses select by.</summary>
     public HashSet<string> PolicyKeys { get; }
@@ -112,21 +118,24 @@ internal sealed class Scenario
         return [.. namespaces];
     }
 
+    /// <summary>Whether a pod of the proposed version would belong to a hook that precedes the change.</summary>
+    public bool RunsFirst(Pod pod) => pod.Owner is { } owner && _hooks.Contains(owner);
+
     /// <summary>Whether a policy would leave audit mode.</summary>
     public bool IsNewlyEnforced(ObjectId id) =>
         Now.Policies.GetValueOrDefault(id) is { IsAudited: true } && Proposed.Policies.GetValueOrDefault(id) is { IsAudited: false };
 
-    private Dictionary<ObjectId, JsonElement> ProposedObjects()
+    private Dictionary<ObjectId, JsonElement> LiveObjectsWith(ImmutableArray<AppliedObject> changes)
     {
         var objects = new Dictionary<ObjectId, JsonElement>(Live.Objects);
-        foreach (var applied in Objects)
+        foreach (var applied in changes)
         {
             if (applied.After is { } json)
                 objects[applied.Id] = json;
             else
                 objects.Remove(applied.Id);
         }
-        var deleted = Objects.Where(applied => applied is { Kind.Role: KindRole.Namespace, After: null }).Select(applied => applied.Id.Name).ToHashSet();
+        var deleted = changes.Where(applied => applied is { Kind.Role: KindRole.Namespace, After: null }).Select(applied => applied.Id.Name).ToHashSet();
         return deleted.Count == 0 ? objects : objects.Where(entry => !deleted.Contains(entry.Key.Namespace ?? "")).ToDictionary();
     }
 }

@@ -3,7 +3,9 @@ namespace Fabric.WhatIf.Agent;
 /// <summary>The states that a cluster passes through.</summary>
 /// <param name="Rollout">The objects are applied, and only old pods serve.</param>
 /// <param name="After">All pods are replaced.</param>
-internal sealed record Stages(ClusterState Now, ClusterState Rollout, ClusterState After)
+/// <param name="Hooks">Only the hooks that precede the change are applied.</param>
+/// <param name="Added">The pods of the workloads that succeed no other.</param>
+internal sealed record Stages(ClusterState Now, ClusterState Rollout, ClusterState After, Lazy<ClusterState> Hooks, IReadOnlyList<Pod> Added)
 {
     /// <param name="recorded">The pods at the ends of recorded connections.</param>
     public static Stages Of(Scenario scenario, IEnumerable<Pod> recorded)
@@ -12,7 +14,8 @@ internal sealed record Stages(ClusterState Now, ClusterState Rollout, ClusterSta
         Pod[] live = [.. scenario.LivePods], added = [.. forecast.NewPods(live)];
         Pod[] known = [.. live.Concat(scenario.DormantPods).Concat(recorded).Distinct<Pod>(ReferenceEqualityComparer.Instance)];
         var current = new CompiledPolicies(scenario.Now, known, attachments, nodes);
-        var proposed = new CompiledPolicies(scenario.Proposed, [.. known, .. Versions(known, forecast.After), .. added], attachments, nodes);
+        Pod[] allVersions = [.. known, .. Versions(known, forecast.After), .. added];
+        var proposed = new CompiledPolicies(scenario.Proposed, allVersions, attachments, nodes);
 
         Pod[] scaledToZero = [.. scenario.DormantPods.Where(pod => pod.ControllerKind is not (EvaluatedKind.CronJob or EvaluatedKind.Job))];
         Pod[] stillAtZero = [.. Versions(scaledToZero, forecast.After)];
@@ -22,7 +25,10 @@ internal sealed record Stages(ClusterState Now, ClusterState Rollout, ClusterSta
         return new Stages(
             new ClusterState(scenario.Now, current, pod => pod, live, scaledToZero, nodes),
             new ClusterState(scenario.Proposed, proposed, forecast.During, Versions(bridging, forecast.During), stillAtZero, nodes),
-            new ClusterState(scenario.Proposed, proposed, forecast.After, [.. Versions(live, forecast.After), .. added], stillAtZero, nodes));
+            new ClusterState(scenario.Proposed, proposed, forecast.After, [.. Versions(live, forecast.After), .. added], stillAtZero, nodes),
+            new(() => new ClusterState(
+                scenario.WithHooks, new CompiledPolicies(scenario.WithHooks, allVersions, attachments, nodes), pod => pod, live, scaledToZero, nodes)),
+            added);
     }
 
     private static IEnumerable<Pod> Versions(IEnumerable<Pod> pods, Func<Pod, Pod?> versionOf) => pods.Select(versionOf).OfType<Pod>();

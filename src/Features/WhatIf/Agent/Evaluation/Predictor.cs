@@ -19,6 +19,7 @@ internal sealed class Predictor(Scenario scenario, Stages stages, ImmutableArray
     private readonly Router _router = new(stages.Now, scenario.Nodes, team?.Namespace);
     private readonly ServerChecks _servers = new(stages, requests);
     private readonly PolicyDenials _denials = new(team);
+    private readonly LikelySuccessors _successors = new(scenario, stages);
 
     /// <summary>The namespaces in which the rollout differs from the end state.</summary>
     private readonly HashSet<string> _rolling =
@@ -31,7 +32,12 @@ internal sealed class Predictor(Scenario scenario, Stages stages, ImmutableArray
     {
         Pod?[] clients = request.Client.Pod is null ? [null] : [.. request.Client.Pods];
         Pod?[] servers = request.Frontend is not null || request.Server.Pod is null ? [null] : [.. request.Server.Pods];
-        return clients.SelectMany(client => servers.Select(server => Predict(request, client, server))).OfType<Prediction>();
+        var predictions =
+            from client in clients
+            let successors = client is null || request.Client.Unknown is not null || team?.IsHidden(client) == true ? [] : _successors.Of(client)
+            from server in servers
+            select successors.Length == 0 ? Predict(request, client, server) : PredictForSuccessors(request, client!, successors, server);
+        return predictions.OfType<Prediction>();
     }
 
     private static bool Works(Leg leg) => leg.Failure is null;
@@ -55,6 +61,8 @@ internal sealed class Predictor(Scenario scenario, Stages stages, ImmutableArray
         var lasting = Compare(request, server, before, stages.After, after);
         if (lasting is { Effect: Effect.Break })
             return lasting;
+        if (CompareAsHook(request, server, before, successor) is { } early)
+            return early;
         var transient = RolloutsOf(request, client, successor, server)
             .Select(mix => Compare(request, server, before, mix.State, _router.Route(mix.State, request, mix.Client, server, request.Domains)))
             .OfType<Prediction>().MinBy(prediction => prediction.Effect);
@@ -67,11 +75,34 @@ internal sealed class Predictor(Scenario scenario, Stages stages, ImmutableArray
             _router.Route(state, request, state == stages.Now ? client : successor, server, names);
     }
 
+    /// <summary>A hook that precedes the change has its new labels, but meets the old policies and Services.</summary>
+    private Prediction? CompareAsHook(Request request, Pod? server, List<Leg> before, Pod? client)
+    {
+        if (client is null || !scenario.RunsFirst(client))
+            return null;
+        var state = stages.Hooks.Value;
+        return Compare(request, server, before, state, _router.Route(state, request, client, server, request.Domains)) is { } failed
+            ? RolloutAdvice.OfHook(failed) : null;
+    }
+
+    /// <summary>Only a guess links the client to these workloads, so their failures are undecided.</summary>
+    private Prediction? PredictForSuccessors(Request request, Pod client, Pod[] successors, Pod? server)
+    {
+        var before = _router.Route(stages.Now, request, client, server, request.Domains);
+        foreach (var successor in before.Exists(Works) && server?.Workload != client.Workload ? successors : [])
+        {
+            var after = _router.Route(stages.After, request, successor, server, request.Domains);
+            if ((Compare(request, server, before, stages.After, after) ?? CompareAsHook(request, server, before, successor)) is { } failed)
+                return failed with { Effect = Effect.Undecided, Reason = $"if {successor.Workload} replaces it, {failed.Reason}" };
+        }
+        return null;
+    }
+
     /// <summary>The combinations of old and new pods that meet during the rollout. Either side may be replaced first.</summary>
     private IEnumerable<(ClusterState State, Pod? Client)> RolloutsOf(Request request, Pod? client, Pod? successor, Pod? server)
     {
         var old = client is null ? null : stages.Rollout.VersionOf(client);
-        var hasOldClient = old is not null && !ReferenceEquals(old, successor);
+        var hasOldClient = old is { Origin: PodOrigin.Live } && !ReferenceEquals(old, successor);
         // Replacing a pod always ends the connections to its own address.
         var hasOldServers = request.Frontend is { } frontend ? _rolling.Contains(frontend.Service.Namespace!)
             : server is not null && stages.Rollout.VersionOf(server) is { } oldServer && !ReferenceEquals(oldServer, stages.After.VersionOf(server));
@@ -107,8 +138,7 @@ internal sealed class Predictor(Scenario scenario, Stages stages, ImmutableArray
     private static Prediction Predict(Request request, Leg before, Leg leg)
     {
         var failure = leg.Failure!;
-        var reason = request.IsAssumed ? $"{failure.Reason}. None of its DNS lookups was recorded, but it may need one to reconnect" : failure.Reason;
-        return new Prediction(request, failure.IsCertain && !request.IsAssumed ? Effect.Break : Effect.Undecided, before, leg, reason, failure.Remedy);
+        return new Prediction(request, failure.IsCertain && !request.IsAssumed ? Effect.Break : Effect.Undecided, before, leg, failure.Reason, failure.Remedy);
     }
 
     /// <summary>The request was allowed when it was recorded, by rules that may not match the stand-in for its unknown end.</summary>

@@ -12,6 +12,9 @@ internal static class RolloutAdvice
         {
             Cause.NoEndpoint when former is not null && forecast.IsEvicted(former) =>
                 ($"no endpoint is left until the pods of {former.Workload} run on another node", "run a ready replica on another node first"),
+            Cause.NoEndpoint when former is not null && forecast.HasNewSelector(former) =>
+                ($"no endpoint is left while {former.Workload} is deleted and created again, because its selector is immutable",
+                    "keep the selector, or add a workload of another name first and delete this one later"),
             Cause.NoEndpoint when former is not null && forecast.HasDowntime(former) =>
                 ($"no endpoint is left while the pods of {former.Workload} restart", "use a rolling update with more replicas than maxUnavailable"),
             Cause.NoEndpoint when former is not null && forecast.During(former) is null =>
@@ -27,4 +30,11 @@ internal static class RolloutAdvice
             Effect = prediction.Effect == Effect.Break ? Effect.Rollout : prediction.Effect, Reason = $"during the rollout, {reason}", Remedy = remedy,
         };
     }
+
+    public static Prediction OfHook(Prediction prediction) => prediction with
+    {
+        Effect = prediction.Effect == Effect.Break ? Effect.Rollout : prediction.Effect,
+        Reason = $"the hook runs before the other objects are applied, and {prediction.Reason}",
+        Remedy = $"in an earlier release, or in a hook, {prediction.Remedy}",
+    };
 }

@@ -62,6 +62,12 @@ internal sealed class ServerChecks(Stages stages, ImmutableArray<Request> reques
             return new Failure(Cause.NoListener, $"the new pods of {pod.Workload} declare {ServiceChecks.DescribePorts(pod)}, and no longer {port}",
                 "check that the client learns the new port") { IsCertain = false };
         }
+        // Pods that only stop declaring a port usually go on serving it.
+        if (isUndeclared && !pod.Ports.Select(declared => declared.Port).Except(same!.Server!.Value.Pod!.Ports.Select(declared => declared.Port)).Any())
+        {
+            return new Failure(Cause.NoListener, $"it forwards to {port} of {pod.Workload}, whose new pods no longer declare that port",
+                $"declare {port} if the pods still listen there") { IsCertain = false, ServiceFields = ["ports"] };
+        }
         var isAccurate = !pod.Ports.IsEmpty && before.Exists(old => old.Server?.Pod?.Declares(protocol, old.Port) == true);
         var isNewEndpoint = !before.Exists(old => IsSameWorkload(old, pod));
         var reason = isAccurate ? $"it forwards to {port} of {pod.Workload}, whose pods declare only {ServiceChecks.DescribePorts(pod)}"

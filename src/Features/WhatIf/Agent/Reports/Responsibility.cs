@@ -156,6 +156,6 @@ internal sealed class Responsibility(Scenario scenario)
             return [];
         var whole = new ResponsibleField(change.Proposed.File, id, change.Action);
         var fields = change.Fields.Where(field => paths.Any(path => field.Path.Contains(path, StringComparison.Ordinal)));
-        return change.Action == ObjectAction.Changed ? fields.Select(field => whole with { Change = field }) : [whole];
+        return change is { Before: not null, After: not null } ? fields.Select(field => whole with { Change = field }) : [whole];
     }
 }

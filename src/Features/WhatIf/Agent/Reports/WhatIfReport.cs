@@ -23,6 +23,7 @@ internal sealed class WhatIfReport(Evaluation evaluation)
     public WhatIfResult Build()
     {
         ChangeFinding[] findings = [.. FromPredictions(), .. FromOpenings(), .. FromExposures(), .. FromRefusals(), .. FromExternalNames()];
+        findings = [.. findings, .. FromDoubts(findings)];
         var drains = Scenario.Change.Drained.Select(node => new ChangedObject(new ObjectId("Node", null, node), "--drain", ObjectAction.Drained));
         var changes = Scenario.Changes.Values.Select(change => new ChangedObject(change.Id, change.Proposed.File, change.Action)).Concat(drains);
         var routes = evaluation.Requests.Where(request => !request.IsAssumed).DistinctBy(RouteOf);
@@ -61,13 +62,22 @@ internal sealed class WhatIfReport(Evaluation evaluation)
         let worst = route.Where(prediction => prediction.Effect == effect).OrderBy(prediction => prediction.Request.IsV6)
             .ThenBy(prediction => prediction.Reason, StringComparer.Ordinal).ThenBy(prediction => prediction.Remedy, StringComparer.Ordinal).ToArray()
         select new ChangeFinding(effect, route.Key.From, route.Key.To, route.Key.Port, ReasonOf(worst, route.Key.From), _responsibility.Of(worst[0]),
-            worst[0].Leg.Failure?.Cause, worst[0].Remedy, route.Key.Network, worst.Max(prediction => prediction.Request.Recorded.Last), EndpointsOf(worst));
+            worst[0].Leg.Failure?.Cause, RemedyOf(worst), route.Key.Network, worst.Max(prediction => prediction.Request.Recorded.Last), EndpointsOf(worst));
+
+    /// <summary>A rule for an address allows only its own IP family.</summary>
+    private static string? RemedyOf(Prediction[] same)
+    {
+        var (first, forV6) = (same[0], same.FirstOrDefault(prediction => prediction.Request.IsV6)?.Remedy);
+        return first.Remedy is null || forV6 is null || forV6 == first.Remedy ? first.Remedy : $"{first.Remedy}. For IPv6, {forV6}";
+    }
 
     private string ReasonOf(Prediction[] same, string client)
     {
         var (first, reason) = (same[0].Request, same[0].Reason);
         if (same[0].Effect <= Effect.Rollout && (first.Frontend?.Port ?? first.Flow.Port) == RequestResolver.DnsPort)
             reason = $"{reason}. These are DNS lookups, so its connections to names fail too";
+        if (first.IsAssumed)
+            reason = $"{reason}. None of its DNS lookups was recorded, but it may need one to reconnect";
         if (client != ExternalClients)
             return reason;
         var addresses = same.Select(prediction => prediction.Request.Flow.Source).Distinct().OrderBy(end => end.Address).ToArray();
@@ -125,6 +135,22 @@ internal sealed class WhatIfReport(Evaluation evaluation)
         let reason = $"it is no longer an alias of {service.Spec.ExternalName}, and its clients are not known"
         select new ChangeFinding(Effect.Undecided, "any pod", $"{change.Id}", "", reason, [.. _responsibility.OfService(change.Id, "spec")], Cause.Lookup,
             "check that its clients reach the new target");
+
+    /// <param name="found">A connection that may fail for another reason needs no second finding.</param>
+    private IEnumerable<ChangeFinding> FromDoubts(ChangeFinding[] found)
+    {
+        var failing = found.Where(finding => finding.Effect <= Effect.Undecided).Select(f => (f.From, f.To, f.Port, f.Network)).ToHashSet();
+        var doubts = ApplyDoubts.Find(Scenario, evaluation.Stages).ToLookup(doubt => (ObjectId?)doubt.Service);
+        return from request in evaluation.Requests
+               where !request.IsAssumed && (evaluation.Team is null || request.Frontend?.Service.Namespace == evaluation.Team.Namespace)
+               from doubt in doubts[request.Frontend?.Service]
+               where doubt.Port is null || doubt.Port == request.Frontend!.Port
+               group (doubt, request.Recorded.Last) by RouteOf(request) into route
+               where !failing.Contains(route.Key)
+               let doubt = route.First().doubt
+               select new ChangeFinding(Effect.Undecided, route.Key.From, route.Key.To, route.Key.Port, doubt.Reason, [doubt.Field], doubt.Cause,
+                   doubt.Remedy, route.Key.Network, route.Max(entry => entry.Last));
+    }
 
     private IEnumerable<OtherObject> NotEvaluated() => Scenario.Change.Others.Concat(
         from change in Scenario.Changes.Values
