@@ -27,6 +27,9 @@ public sealed class DryRunTests(BrokenLab lab) : IClassFixture<BrokenLab>
         await window.TestAsync("dry run", async page =>
         {
             await page.GetByRole(AriaRole.Link, new() { Name = "Policies", Exact = true }).ClickAsync();
+            // The answer also shows that the form has attached its handlers.
+            await page.GetByRole(AriaRole.Button, new() { Name = "Evaluate" }).ClickAsync();
+            await Expect(page.GetByText("There is no object to evaluate")).ToBeVisibleAsync();
             var file = new FilePayload { Name = "lock.yaml", MimeType = "text/yaml", Buffer = Encoding.UTF8.GetBytes(Policy) };
             await page.GetByLabel("New manifests").SetInputFilesAsync(file);
 

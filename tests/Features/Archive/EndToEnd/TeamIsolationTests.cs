@@ -113,8 +113,8 @@ public sealed class TeamIsolationTests(TeamLab lab, ITestOutputHelper output) : 
         await File.WriteAllTextAsync(Path.Combine(lab.Cluster.Folder, "deny.yaml"),
             "{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {name: deny}, spec: {podSelector: {}, policyTypes: [Ingress, Egress]}}");
         await MustSayAsync("policy test -f deny.yaml", $"would be cut[^$]*{_other.Ns}/vault +{_own.Ns}/db-0");
-        await MustSayAsync("what-if -f deny.yaml", $"would break[^$]*✗ {_other.Ns}/vault → {_own.Ns}/db tcp/[^$]*deny.yaml: NetworkPolicy {_own.Ns}/deny");
-        await MustSayAsync("what-if --delete service/db", $"✗ {_own.Ns}/web → Service {_own.Ns}/db tcp/\\d+: the Service is deleted");
+        await MustSayAsync("what-if -f deny.yaml", $"would break[^$]*✗ {_other.Ns}/vault → {_own.Ns}/db-0 tcp/[^$]*deny.yaml: NetworkPolicy {_own.Ns}/deny");
+        await MustSayAsync("what-if --delete service/db", $"✗ {_own.Ns}/{Scene.FirstClient} → Service {_own.Ns}/db tcp/\\d+: the Service is deleted");
         await MustSayAsync("what-if -f suggested.yaml", "✓ no recorded connection would break");
     }
 
