@@ -15,6 +15,7 @@ internal sealed class RealCluster(ModelLab lab) : IAsyncDisposable
 {
     private readonly Dictionary<string, Pod> _pods = [], _claimed = [];
     private readonly Dictionary<string, PolicyMode> _policies = [];
+    private readonly Dictionary<string, DateTimeOffset> _createdAt = [];
     private readonly List<Pod> _oldSandboxes = [];
     private EchoServer? _web;
     private ServiceFault _serviceFault;
@@ -87,8 +88,11 @@ internal sealed class RealCluster(ModelLab lab) : IAsyncDisposable
         using var response = await client.PostAsync($"/v1/policies/test{(operation is DeletePolicy deleted ? $"?delete={deleted.Name}" : "")}", body);
         var answer = JsonNode.Parse(await response.Content.ReadAsStringAsync())!;
         return answer["silent"] is JsonArray { Count: 0 }
-            ? [.. answer["cut"]!.AsArray().Select(cut => $"{cut!["sourceAddress"]} {cut["targetAddress"]} {cut["service"]}")]
+            ? [.. answer["cut"]!.AsArray().Where(IsOfCurrentPod).Select(cut => $"{cut!["sourceAddress"]} {cut["targetAddress"]} {cut["service"]}")]
             : null;
+
+        // An earlier pod with the same name and address may have used other domain names, which the model does not remember.
+        bool IsOfCurrentPod(JsonNode? cut) => (bool)cut!["open"]! || (DateTimeOffset)cut["last"]! >= _createdAt.GetValueOrDefault($"{cut["source"]}");
     }
 
     /// <summary>The answer of <c>what-if</c> for the change from one model's objects to the other's.</summary>
@@ -171,6 +175,7 @@ internal sealed class RealCluster(ModelLab lab) : IAsyncDisposable
         lab.Server.Apply(ModelManifests.Pod(name, replaced.App, node, replaced.Source));
         var uid = (await lab.Api.GetAsync(PodObject.Resource, "default", name, default)).Metadata.Uid;
         var pod = _pods[name] = node.NewPod(ipv6: true);
+        _createdAt[$"default/{name}"] = DateTimeOffset.UtcNow;
         pod.CniArgs = $"K8S_POD_NAMESPACE=default;K8S_POD_NAME={name};K8S_POD_UID={uid}";
         await (replaced.Source == AddressSource.Claim ? AttachToClaimAsync(name, pod) : pod.AddWhenReadyAsync());
         Assert.StartsWith(((string[])["10.244.", "10.60.", "10.61."])[(int)replaced.Source], pod.Address, StringComparison.Ordinal);

@@ -114,6 +114,19 @@ public sealed class WorkloadChangeTests
     }
 
     [Fact]
+    public async Task A_denial_behind_a_target_port_that_is_wrong_already_is_undecided()
+    {
+        var service = Yaml.Service("db", "app: db", "{port: 5432, targetPort: 6432}");
+        var lab = new ChangeLab().Install(s_web + s_db + service).Call("web", "db", 5432, "db", 5432);
+
+        var result = await lab.PredictAsync(Yaml.Policy("db", "app: db", From("tier: back", 6432)));
+
+        var finding = Assert.Single(result.Findings, finding => finding.Effect != Effect.Opened);
+        Assert.Equal($"undecided {Call}", Text(finding));
+        Assert.EndsWith("it may fail already, because its Service now forwards to tcp/6432", finding.Reason, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task A_policy_sees_the_new_target_port_and_the_servers_copy_of_the_record_is_no_direct_connection()
     {
         var lab = new ChangeLab().Install(s_chart).Call("web", "db", 5432, "db-7d4b9c8f6d-x2kqc", 5432);

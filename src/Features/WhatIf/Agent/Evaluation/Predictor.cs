@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Fabric.Diagnosis;
+using Fabric.Messages;
 
 namespace Fabric.WhatIf.Agent;
 
@@ -131,6 +132,11 @@ internal sealed class Predictor(Scenario scenario, Stages stages, ImmutableArray
         {
             var which = $"{team?.NameOf(pod) ?? pod.Workload}{(failed.IsMasqueraded ? " on other nodes" : "")}";
             failure = failure with { Reason = $"{failure.Reason}, for the endpoints of {which}" };
+        }
+        if (working.TrueForAll(old => _servers.MayFailAlready(request, old)))
+        {
+            var port = new PortRange(request.Flow.Protocol, working[0].Port);
+            failure = failure with { IsCertain = false, Reason = $"{failure.Reason}; it may fail already, because its Service now forwards to {port}" };
         }
         return Predict(request, working.Find(old => old.Key == failed.Key) ?? working[0], failed with { Failure = failure });
     }

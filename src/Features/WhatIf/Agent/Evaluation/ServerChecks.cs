@@ -16,6 +16,11 @@ internal sealed class ServerChecks(Stages stages, ImmutableArray<Request> reques
     /// <param name="before">The request's legs as they are now.</param>
     public Failure? Check(Request request, Leg leg, List<Leg> before) => FindLostHostPort(request, leg, before[0]) ?? FindMissingListener(request, leg, before);
 
+    /// <summary>Whether a Service has been changed since the request was recorded, and now forwards to a port without a known listener.</summary>
+    public bool MayFailAlready(Request request, Leg now) => request.Frontend is not null && now.Port != request.Flow.Port
+        && now.Server?.Pod is { } pod && pod.Declares(request.Flow.Protocol, request.Flow.Port) && !pod.Declares(request.Flow.Protocol, now.Port)
+        && !_served.Contains((pod.Workload, request.Flow.Protocol, now.Port));
+
     /// <summary>A client that connects to a pod or an external address directly may have found it by the name of a headless or ExternalName Service.</summary>
     /// <param name="server">The server's pod of today; null if it is not a pod.</param>
     public (Failure Failure, ObjectId Service)? FindLostName(ClusterState state, Request request, Pod? server)
