@@ -47,7 +47,7 @@ internal sealed partial record DocumentedCommand(string Place, string Text, stri
             var arguments = words.Select((word, i) => i == choice ? chosen : Meant(word)).TakeWhile(word => word != "…").ToArray();
             var isWhole = !words.Contains("…") && !words.Contains("--end") && !arguments.All(word => Name().IsMatch(word));
             // Files other than the test's own do not exist here.
-            isWhole &= !words.Contains("--journal") && !words.Contains("policies/");
+            isWhole &= !words.Contains("--journal") && !words.Contains("--base") && !words.Contains("policies/");
             if (text.Contains("kubectl fabric", StringComparison.Ordinal))
                 arguments = Kubectl.FromArgs(arguments).Others;
             yield return new DocumentedCommand(place, text, arguments, isWhole);
@@ -80,6 +80,6 @@ internal sealed partial record DocumentedCommand(string Place, string Text, stri
     [GeneratedRegex(@"('[^']*'|[^\s'])+")]
     private static partial Regex Word();
 
-    [GeneratedRegex("^[a-z]+$")]
+    [GeneratedRegex("^[a-z]+(-[a-z]+)*$")]
     private static partial Regex Name();
 }

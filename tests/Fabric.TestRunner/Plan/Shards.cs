@@ -41,7 +41,7 @@ internal static class Shards
         ("teams", 15, Needs.Ui, ["Archive/Team*"]),
         ("archive", 10, Needs.None, ["Archive/*"]),
         ("domain-names", 10, Needs.None, ["DomainNames/*"]),
-        ("policies", 15, Needs.None, ["*Policy*", "FlowRecords/*"]),
+        ("policies", 15, Needs.None, ["*Policy*", "FlowRecords/*", "WhatIf/*"]),
         ("services", 15, Needs.None, ["*Service*"]),
         ("addresses", 15, Needs.None, ["VirtualIps/*", "Egress/*"]),
         ("routing", 15, Needs.None, ["Routing/*", "Bgp/*"]),

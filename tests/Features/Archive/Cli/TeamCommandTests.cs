@@ -9,7 +9,7 @@ public sealed class TeamCommandTests
     private static readonly TeamScope s_team = new("shop", new DateTimeOffset(2026, 5, 4, 0, 0, 0, TimeSpan.Zero), TimeSpan.FromDays(7));
 
     [Theory]
-    [InlineData("", "you can run domains, observe, policies, policy suggest, policy test, why")]
+    [InlineData("", "you can run domains, observe, policies, policy suggest, policy test, what-if, why")]
     [InlineData("events", "you can run")]
     [InlineData("relay", "you can run")]
     [InlineData("check", "you can run")]

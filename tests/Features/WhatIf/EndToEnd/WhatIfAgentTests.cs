@@ -5,13 +5,18 @@ using Fabric.WhatIf;
 
 namespace Fabric.EndToEnd;
 
-public sealed partial class PolicyAgentTests
+/// <summary>Predictions from the records of real agents on two nodes.</summary>
+[Trait("Feature", "what-if")]
+[Trait("Tier", "all")]
+public sealed class WhatIfAgentTests(PolicyLab lab) : IClassFixture<PolicyLab>
 {
+    private static readonly TimeSpan s_deadline = TimeSpan.FromSeconds(60);
+
     [SkippableFact]
+    [Trait("Shard", "native")]
     public Task Policies_are_tested_by_the_connections_that_all_nodes_have_seen() => lab.TestAsync(async () =>
     {
         var file = Path.Combine(lab.Second.Ovs.Folder, "policy.yaml");
-        // A label of its own, because the nodes also remember the connections of the other tests.
         await File.WriteAllTextAsync(file, """
             apiVersion: networking.k8s.io/v1
             kind: NetworkPolicy
@@ -28,11 +33,16 @@ public sealed partial class PolicyAgentTests
         using (var job = new PolicyPodProbe("job-g", await lab.AttachAsync(lab.First, "job-g", "job")))
         {
             (await job.ConnectAsync(db, 80)).Dispose();
-            await LabWait.UntilAsync(async () => (await TestAsync(lab.Second)).Stderr.Length == 0, "the agents have found each other", Long);
+            await LabWait.UntilAsync(async () => (await TestAsync(lab.Second)).Stderr.Length == 0, "the agents have found each other", s_deadline);
             // The asked node has neither of the job's ends.
             var all = await TestAsync(lab.Second);
             Assert.Equal(4, all.ExitCode);
             Assert.Equal([missed, "default/job-g → default/db-g tcp/80 (open: False): no rule of NetworkPolicy default/db allows it"], CutBy(all));
+
+            var predicted = await FabricTool.RunAsync(lab.Second, "what-if", "-f", file, "-o", "json");
+            var findings = JsonSerializer.Deserialize(predicted.Stdout, WhatIfJson.Default.WhatIfResult)!.Findings;
+            Assert.Equal(4, predicted.ExitCode);
+            Assert.Equal(["Break default/job-g tcp/80", "Break default/web-g tcp/81"], findings.Select(found => $"{found.Effect} {found.From} {found.Port}"));
         }
 
         lab.First.Agent!.Terminate();
