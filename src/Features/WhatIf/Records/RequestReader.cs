@@ -60,8 +60,12 @@ public static class RequestReader
     {
         var named = RecordedConnections.FlowsWithDomains(records, isOpen, dns);
         return new RecordedRequest(flow, records.Min(record => record.First), records.Max(record => record.Last), isOpen(flow),
-            NullIfEmpty(named.SelectMany(each => each.Target.Domains)), NullIfEmpty(named.SelectMany(each => each.Target.QueriedNames)));
+            NullIfEmpty(named.SelectMany(each => each.Target.Domains)), NullIfEmpty(named.SelectMany(each => each.Target.QueriedNames)),
+            records.Max(WasAnswered));
     }
+
+    private static bool? WasAnswered(TrafficRecord record) =>
+        record.Outcomes switch { { Established: not null } => true, { Refused: not null } => false, _ => null };
 
     private static ImmutableArray<string>? NullIfEmpty(IEnumerable<string> names) =>
         names.Distinct().ToImmutableArray() is { IsEmpty: false } distinct ? distinct : null;
@@ -78,8 +82,10 @@ public static class RequestReader
         };
     }
 
-    private static RecordedRequest Merge(RecordedRequest[] same) =>
-        same.MaxBy(request => (request.Open, request.Last))! with { First = same.Min(request => request.First), Last = same.Max(request => request.Last) };
+    private static RecordedRequest Merge(RecordedRequest[] same) => same.MaxBy(request => (request.Open, request.Last))! with
+    {
+        First = same.Min(request => request.First), Last = same.Max(request => request.Last), Answered = same.Max(request => request.Answered),
+    };
 
     /// <summary>The pods that the requests name, and the latest pod of each workload, for requests that other nodes have kept.</summary>
     private static ImmutableArray<RecordedPod> PodsOf(ImmutableArray<RecordedRequest> requests, ImmutableArray<RecordedPod> pods)

@@ -10,6 +10,15 @@ namespace Fabric.EndToEnd;
 [Trait("Tier", "all")]
 public sealed class WhatIfAgentTests(PolicyLab lab) : IClassFixture<PolicyLab>
 {
+    private const string Manifest = """
+        apiVersion: networking.k8s.io/v1
+        kind: NetworkPolicy
+        metadata: {name: db}
+        spec:
+          podSelector: {matchLabels: {app: tested}}
+          ingress: [{from: [{podSelector: {matchLabels: {app: web}}}], ports: [{port: 80}]}]
+        """;
+
     private static readonly TimeSpan s_deadline = TimeSpan.FromSeconds(60);
 
     [SkippableFact]
@@ -17,14 +26,7 @@ public sealed class WhatIfAgentTests(PolicyLab lab) : IClassFixture<PolicyLab>
     public Task Policies_are_tested_by_the_connections_that_all_nodes_have_seen() => lab.TestAsync(async () =>
     {
         var file = Path.Combine(lab.Second.Ovs.Folder, "policy.yaml");
-        await File.WriteAllTextAsync(file, """
-            apiVersion: networking.k8s.io/v1
-            kind: NetworkPolicy
-            metadata: {name: db}
-            spec:
-              podSelector: {matchLabels: {app: tested}}
-              ingress: [{from: [{podSelector: {matchLabels: {app: web}}}], ports: [{port: 80}]}]
-            """);
+        await File.WriteAllTextAsync(file, Manifest);
         using var db = new PolicyPodProbe("db-g", await lab.AttachAsync(lab.First, "db-g", "tested"));
         using var web = new PolicyPodProbe("web-g", await lab.AttachAsync(lab.Second, "web-g", "web"));
         using var allowed = await web.ConnectAsync(db, 80);
@@ -48,8 +50,13 @@ public sealed class WhatIfAgentTests(PolicyLab lab) : IClassFixture<PolicyLab>
         lab.First.Agent!.Terminate();
         Assert.Equal(0, lab.First.Agent.WaitForExit());
         var without = await TestAsync(lab.Second);
-        Assert.Equal((3, 0), (without.ExitCode, CutBy(without).Count()));
+        // The client's node has recorded this connection too.
+        Assert.Equal((4, missed), (without.ExitCode, Assert.Single(CutBy(without))));
         Assert.Contains($"connections of node {lab.First.Lab.Name} are missing", without.Stderr, StringComparison.Ordinal);
+        await File.WriteAllTextAsync(file, Manifest.Replace("{port: 80}", "{port: 80}, {port: 81}", StringComparison.Ordinal));
+        var uncertain = await TestAsync(lab.Second);
+        Assert.Equal((3, 0), (uncertain.ExitCode, CutBy(uncertain).Count()));
+        await File.WriteAllTextAsync(file, Manifest);
 
         // A pod on a node stays in the API until it has ended.
         await lab.Api.PatchAsync(PodObject.Resource, "default", "job-g", new ApiPatch.Merge("""{"status": {"phase": "Succeeded"}}"""u8.ToArray()), "status", default);

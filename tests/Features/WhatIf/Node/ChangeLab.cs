@@ -96,10 +96,10 @@ internal sealed class ChangeLab(bool isV6 = false) : IClusterRecords
 
     /// <summary>Records a connection as the nodes of both ends do. The server's node does not know the Service.</summary>
     /// <param name="entry">The node at which an external client enters; the server's unless given.</param>
-    public ChangeLab Record(TrafficFlow flow, bool isOpen = true, string? entry = null, TrafficOutcomes outcomes = default)
+    public ChangeLab Record(TrafficFlow flow, bool isOpen = true, string? entry = null, TrafficOutcomes outcomes = default, int attempts = 1)
     {
         var node = flow.Source.Node ?? (entry is null ? flow.Target.Node!.Value : new NodeName(entry));
-        _records.Add(new TrafficRecord(Now, Now, node, 1, flow, new TrafficCounts(1)) { Outcomes = outcomes });
+        _records.Add(new TrafficRecord(Now, Now, node, 1, flow, new TrafficCounts(attempts)) { Outcomes = outcomes });
         var seen = flow.TranslatedSource is { } gateway ? new TrafficEnd(gateway, TrafficEndKind.Node, node) : flow.Source;
         var copy = new TrafficFlow(seen, flow.Target with { Domain = null, OtherDomains = null }, flow.Protocol, flow.Port) { Network = flow.Network };
         if (flow.Target is { Kind: TrafficEndKind.Pod, Node: { } other } && other != node)
@@ -113,11 +113,13 @@ internal sealed class ChangeLab(bool isV6 = false) : IClusterRecords
         Record(new TrafficFlow(Pod(client), Pod(server), PortRange.Tcp, port), isOpen);
 
     /// <summary>Records a connection to a Service's ClusterIP.</summary>
-    public ChangeLab Call(string client, string service, ushort port, string endpoint, ushort targetPort, byte protocol = PortRange.Tcp)
+    public ChangeLab Call(string client, string service, ushort port, string endpoint, ushort targetPort, byte protocol = PortRange.Tcp,
+        TrafficOutcomes outcomes = default, int attempts = 1)
     {
         var name = service.Contains('/', StringComparison.Ordinal) ? service : $"{Shop}/{service}";
         var clusterIp = IpAddress.Parse(Get(name).Spec!.ClusterIPs!.Value[isV6 ? 1 : 0]);
-        return Record(new TrafficFlow(Pod(client), Pod(endpoint), protocol, targetPort) { Service = new TrafficService(name, clusterIp, port) }, isOpen: false);
+        var flow = new TrafficFlow(Pod(client), Pod(endpoint), protocol, targetPort) { Service = new TrafficService(name, clusterIp, port) };
+        return Record(flow, isOpen: false, outcomes: outcomes, attempts: attempts);
     }
 
     public ServiceObject Get(string service) => new SimulatedKubernetesApi(Api)

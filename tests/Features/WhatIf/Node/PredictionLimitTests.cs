@@ -57,6 +57,21 @@ public sealed class PredictionLimitTests
         Assert.Equal((1, 0), (result.Changes.Length, WhatIfCommand.ExitCodeOf(result)));
     }
 
+    [Theory]
+    [InlineData("db", "", 0)]
+    [InlineData("db", "deny", 3)]
+    [InlineData("deny", "deny", 0)]
+    [InlineData("db", "baseline", 3)]
+    public async Task A_deleted_policy_can_break_something_only_if_another_takes_over(string deleted, string other, int exitCode)
+    {
+        const string Baseline = "---\n{apiVersion: policy.networking.k8s.io/v1alpha2, kind: ClusterNetworkPolicy, metadata: {name: all}, spec: {tier: Baseline, "
+            + "priority: 1, subject: {namespaces: {}}, ingress: [{action: Deny, from: [{namespaces: {}}]}]}}\n";
+        _lab.Install(s_narrow + other switch { "deny" => Yaml.Policy("deny", "", ""), "baseline" => Baseline, _ => "" });
+        _lab.Departed = [new NodeName("node-c")];
+
+        Assert.Equal(exitCode, WhatIfCommand.ExitCodeOf(await _lab.PredictAsync("", deleted: [$"networkpolicy/{deleted}"])));
+    }
+
     [Fact]
     public async Task Summed_external_addresses_are_undecided_only_if_their_rules_change()
     {

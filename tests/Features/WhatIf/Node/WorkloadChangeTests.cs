@@ -113,11 +113,19 @@ public sealed class WorkloadChangeTests
         Assert.Equal(($"undecided {Call}", 3), (Text(Assert.Single(result.Findings)), WhatIfCommand.ExitCodeOf(result)));
     }
 
-    [Fact]
-    public async Task A_denial_behind_a_target_port_that_is_wrong_already_is_undecided()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_denial_behind_a_target_port_that_is_wrong_already_is_undecided(bool wasTried)
     {
         var service = Yaml.Service("db", "app: db", "{port: 5432, targetPort: 6432}");
         var lab = new ChangeLab().Install(s_web + s_db + service).Call("web", "db", 5432, "db", 5432);
+        if (wasTried)
+        {
+            // A server limits its ICMP errors, so some attempts have no outcome.
+            var refused = new TrafficOutcomes { Refused = new OutcomeCount(1, lab.Now, lab.Now) };
+            lab.Call("web", "db", 5432, "db", 6432, outcomes: refused, attempts: 3);
+        }
 
         var result = await lab.PredictAsync(Yaml.Policy("db", "app: db", From("tier: back", 6432)));
 

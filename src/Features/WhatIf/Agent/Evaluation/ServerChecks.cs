@@ -7,19 +7,24 @@ namespace Fabric.WhatIf.Agent;
 /// <summary>Checks what no rule decides about a connection that reaches its server: whether that listens, and whether the client still finds it.</summary>
 internal sealed class ServerChecks(Stages stages, ImmutableArray<Request> requests)
 {
-    /// <summary>The ports at which workloads have got connections.</summary>
+    /// <summary>The ports at which workloads have got connections, except those that have refused some and never answered.</summary>
     private readonly HashSet<(string Workload, byte Protocol, ushort Port)> _served =
-        [.. requests.Where(request => request.Server.Pod is not null).Select(request => (request.Server.Name, request.Flow.Protocol, request.Flow.Port))];
+    [
+        .. from request in requests
+           where request.Server.Pod is not null
+           group request.Recorded.Answered by (request.Server.Name, request.Flow.Protocol, request.Flow.Port) into port
+           where port.Max() != false
+           select port.Key,
+    ];
 
     private readonly ILookup<string?, Service> _headless = stages.Now.Objects.Services.Values.Where(s => s.IsHeadless).ToLookup(s => s.Id.Namespace);
 
     /// <param name="before">The request's legs as they are now.</param>
     public Failure? Check(Request request, Leg leg, List<Leg> before) => FindLostHostPort(request, leg, before[0]) ?? FindMissingListener(request, leg, before);
 
-    /// <summary>Whether a Service has been changed since the request was recorded, and now forwards to a port without a known listener.</summary>
-    public bool MayFailAlready(Request request, Leg now) => request.Frontend is not null && now.Port != request.Flow.Port
-        && now.Server?.Pod is { } pod && pod.Declares(request.Flow.Protocol, request.Flow.Port) && !pod.Declares(request.Flow.Protocol, now.Port)
-        && !_served.Contains((pod.Workload, request.Flow.Protocol, now.Port));
+    /// <summary>Whether a Service already forwards to a port that the pod has not served, and that is not among those it declares.</summary>
+    public bool MayFailAlready(Request request, Leg now) => request.Frontend is not null && now.Server?.Pod is { Ports.IsEmpty: false } pod
+        && !pod.Declares(request.Flow.Protocol, now.Port) && !_served.Contains((pod.Workload, request.Flow.Protocol, now.Port));
 
     /// <summary>A client that connects to a pod or an external address directly may have found it by the name of a headless or ExternalName Service.</summary>
     /// <param name="server">The server's pod of today; null if it is not a pod.</param>

@@ -23,6 +23,8 @@ internal static class ChangeRisk
 
     private static bool IsHarmless(AppliedObject change, Scenario scenario)
     {
+        if (change is { Before: { } deleted, After: null, Kind: { Role: KindRole.Policy, IsNamespaced: true } })
+            return OnlyLiftsIsolation(deleted, change.Id.Namespace, scenario.Proposed);
         if (change is not { Before: { } before, After: { } after })
             return change is { After: not null, Kind.Role: KindRole.Service or KindRole.Namespace or KindRole.Workload };
         // Null stands for a field that is not a label.
@@ -37,6 +39,13 @@ internal static class ChangeRisk
             KindRole.Policy when change.Kind.IsNamespaced => !isNewlyEnforced && OnlyAddsRules(before, after),
             _ => !isNewlyEnforced && !labels.Contains(null),
         };
+    }
+
+    /// <summary>A deletion hands the pods to the Baseline tier, or takes rules from pods that another policy keeps isolated.</summary>
+    private static bool OnlyLiftsIsolation(JsonElement deleted, string? ns, ObjectSet proposed)
+    {
+        var hasRules = s_directions.Any(direction => RulesOf(deleted, direction).Length > 0);
+        return !proposed.Policies.Keys.Any(other => other.Namespace is null || hasRules && other.Namespace == ns);
     }
 
     /// <summary>Whether a NetworkPolicy keeps all its rules, for the same pods.</summary>
