@@ -26,9 +26,10 @@ public sealed record NodeRequests(
 /// <param name="Domains">The names that the client had resolved to the requested address, with their aliases.</param>
 /// <param name="QueriedNames">Those of them that were in its queries.</param>
 /// <param name="Answered">True if the server has answered one; false if it has only refused some; null if neither, as with one-way UDP.</param>
+/// <param name="NamedUntil">When it last had a name, if later connections had none; else null.</param>
 public sealed record RecordedRequest(
     TrafficFlow Flow, DateTimeOffset First, DateTimeOffset Last, bool Open = false, ImmutableArray<string>? Domains = null,
-    ImmutableArray<string>? QueriedNames = null, bool? Answered = null);
+    ImmutableArray<string>? QueriedNames = null, bool? Answered = null, DateTimeOffset? NamedUntil = null);
 
 /// <summary>Null fields are left out, because a large cluster has hundreds of thousands of requests.</summary>
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,

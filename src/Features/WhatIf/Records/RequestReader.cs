@@ -59,9 +59,12 @@ public static class RequestReader
     private static RecordedRequest RequestOf(TrafficFlow flow, TrafficRecord[] records, Func<TrafficFlow, bool> isOpen, DnsIndex? dns)
     {
         var named = RecordedConnections.FlowsWithDomains(records, isOpen, dns);
-        return new RecordedRequest(flow, records.Min(record => record.First), records.Max(record => record.Last), isOpen(flow),
+        var last = records.Max(record => record.Last);
+        var lastNamed = records.Where(record => record.Flow.Target.Domain is not null).Max(record => (DateTimeOffset?)record.Last);
+        var hasLostName = lastNamed < last && dns?.Find(flow.Source, flow.RequestedAddress).Any() != true;
+        return new RecordedRequest(flow, records.Min(record => record.First), last, isOpen(flow),
             NullIfEmpty(named.SelectMany(each => each.Target.Domains)), NullIfEmpty(named.SelectMany(each => each.Target.QueriedNames)),
-            records.Max(WasAnswered));
+            records.Max(WasAnswered), hasLostName ? lastNamed : null);
     }
 
     private static bool? WasAnswered(TrafficRecord record) =>
@@ -85,6 +88,7 @@ public static class RequestReader
     private static RecordedRequest Merge(RecordedRequest[] same) => same.MaxBy(request => (request.Open, request.Last))! with
     {
         First = same.Min(request => request.First), Last = same.Max(request => request.Last), Answered = same.Max(request => request.Answered),
+        NamedUntil = same.Max(request => request.NamedUntil),
     };
 
     /// <summary>The pods that the requests name, and the latest pod of each workload, for requests that other nodes have kept.</summary>

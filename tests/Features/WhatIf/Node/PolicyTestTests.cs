@@ -218,6 +218,23 @@ public sealed class PolicyTestTests
     }
 
     [Theory]
+    [InlineData(true, 1)]
+    [InlineData(false, 0)]
+    public async Task A_client_that_has_stopped_using_a_name_is_cut_if_all_names_are_recorded(bool recordsAll, int cuts)
+    {
+        var start = _lab.Now;
+        _lab.Supply = node => node with { AllAnswersSince = recordsAll ? start : null };
+        _lab.Record(new TrafficFlow(_lab.Pod("web"), _lab.Outside(1) with { Domain = "a.test" }, PortRange.Tcp, 443), isOpen: false);
+        _lab.Pass(TimeSpan.FromMinutes(1));
+        _lab.Record(new TrafficFlow(_lab.Pod("web"), _lab.Outside(1), PortRange.Tcp, 443), isOpen: false);
+
+        var answer = await _lab.TestAsync(
+            Yaml.Policy("names", "", "policyTypes: [Egress], egress: [{ports: [{port: 53}]}]", "annotations: {fabric.cni.dev/egress-domains: 'a.test:443'}"));
+
+        Assert.Equal(cuts, answer.Cut.Length);
+    }
+
+    [Theory]
     [InlineData(null, null, 443, false, "undecided: to record the names")]
     [InlineData(null, null, 443, true, "cut: to record the names")]
     [InlineData(null, null, 80, false, "cut: add this egress rule")]

@@ -18,18 +18,20 @@ internal sealed class RequestResolver(Scenario scenario, ImmutableArray<NodeRequ
 
     public ImmutableArray<Request> Resolve()
     {
-        var named = records.SelectMany(node => node.Requests).Where(request => request.Domains is not null).ToArray();
+        var named = records.SelectMany(node => node.Requests.Where(request => request.Domains is not null && !HasLostName(node, request))).ToArray();
         var dnsRecordedSince = named.GroupBy(request => request.Flow.Source.Address).ToDictionary(same => same.Key, same => same.Min(r => r.First));
         var namesByTarget = named.ToLookup(request => (request.Flow.Source.Address, request.Flow.RequestedAddress));
         var all = (
             from node in records
-            from recorded in node.Requests
+            from merged in node.Requests
+            from recorded in HasLostName(node, merged) ? SplitByName(merged) : [merged]
             let flow = recorded.Flow
             let client = _pods.Find(flow.Source, flow.Network, recorded.Last)
             select new Request(recorded, node.Node, node.Proxy, client, _pods.Find(flow.Target, flow.Network, recorded.Last), FrontendOf(flow, node.Node))
             {
                 OtherNames = other => namesByTarget[(flow.Source.Address, other.Target)].SelectMany(request => request.Domains!.Value),
-                WasDnsRecorded = dnsRecordedSince.TryGetValue(flow.Source.Address, out var since) && since <= recorded.First
+                WasDnsRecorded = node.AllAnswersSince <= recorded.NamedUntil
+                    || dnsRecordedSince.TryGetValue(flow.Source.Address, out var since) && since <= recorded.First
                     || flow.Source.Node == node.Node && node.AllAnswersSince <= client.Pod?.Since,
             }).ToList();
         // The server's node has a copy without the Service, and with the masqueraded address.
@@ -37,6 +39,15 @@ internal sealed class RequestResolver(Scenario scenario, ImmutableArray<NodeRequ
         all.RemoveAll(request => IsServersCopy(request) && !original.Add(KeyOf(request)) || IsToDeletedService(request));
         return [.. all, .. AssumedLookups(all)];
     }
+
+    /// <summary>Whether the client, such as a recreated pod, now connects without the name. A name also vanishes if DNS is no longer recorded.</summary>
+    private static bool HasLostName(NodeRequests node, RecordedRequest request) => node.AllAnswersSince is not null && request.NamedUntil is not null;
+
+    private static RecordedRequest[] SplitByName(RecordedRequest request) =>
+    [
+        request with { Last = request.NamedUntil!.Value, Open = false },
+        request with { First = request.NamedUntil.Value, Domains = null, QueriedNames = null },
+    ];
 
     private static bool IsServersCopy(Request request) => request.Flow.Service is null && request.Flow.Source.Node != request.Node;
 
