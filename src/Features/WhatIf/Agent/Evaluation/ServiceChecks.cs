@@ -73,7 +73,7 @@ internal static class ServiceChecks
     }
 
     public static string DescribePorts(Pod pod) => pod.Ports.IsEmpty ? "the port at which they listen"
-        : string.Join(" or ", pod.Ports.Select(port => port.Name.Length > 0 ? $"{port.Name} ({port.Port.First})" : $"{port.Port.First}"));
+        : string.Join(" or ", pod.Ports.Select(port => port.Name.Length > 0 ? $"{port.Name} ({port.Port.First})" : $"{port.Port.First}").Distinct());
 
     private static Failure? FindLostAddress(Service service, Service? before, Frontend frontend, FrontendKind kind, Request request)
     {
