@@ -76,6 +76,9 @@ internal sealed class ModelPrediction(ClusterModel before, Operation operation, 
 
     private bool IsTrue(Finding finding)
     {
+        // While one kube-proxy lags behind, its pods reach the LoadBalancer IP on the other node, masqueraded. Only the Service decides about those.
+        if (finding.From.StartsWith("node ", StringComparison.Ordinal) && finding.To == $"Service {WebPod}")
+            return before.ServiceFault != _after.ServiceFault && (finding.Effect != Break || before.ServiceFault == ServiceFault.None);
         // The resolver is an external server too, which all policies allow.
         var routes = before.Routes.Where(route => finding.IsAbout(route)
             || finding is { Effect: Source, Port: "udp/53" } && finding.From == $"default/{route.Pod}");

@@ -31,7 +31,7 @@ internal static class Shards
         ("arm64", 10, Needs.Images | Needs.Package | Needs.Arm64 | Needs.Emulator, ["Arm64"]),
         ("upgrade", 10, Needs.ReleasedAgent, ["Upgrade"]),
         ("format-upgrade", 10, Needs.OlderFormatAgent, ["FinalUpgrade", "Checks/DryRun"]),
-        ("model", 10, Needs.None, ["Model/*"]),
+        ("model", 20, Needs.None, ["Model/*"]),
         ("service-incidents", 20, Needs.None, ["Diagnosis/ServiceIncident"]),
         ("policy-incidents", 20, Needs.None, ["Diagnosis/PolicyIncident"]),
         ("generated-incidents", 10, Needs.None, ["Diagnosis/ClientOracle"]),
