@@ -64,6 +64,8 @@ public sealed class SocketOutcomeTests
         {
             await ExchangeAsync(client, server);
             await rig.IdleAsync(client, 600);
+            // Closing alone takes effect too late if another case has just forked, because the child holds the socket until it has started.
+            server.Shutdown(SocketShutdown.Both);
             server.Dispose();
             await client.SendAsync(new byte[100]);
             client.Dispose();
@@ -150,6 +152,7 @@ public sealed class SocketOutcomeTests
             await one.Play(rig, client, server);
             return $"{one.Story}: {await rig.ObserveAsync(one.Expected)}";
         }));
-        Assert.Empty(observed.Except(cases.Select(one => $"{one.Story}: {one.Expected}")));
+        string[] unexpected = [.. observed.Except(cases.Select(one => $"{one.Story}: {one.Expected}"))];
+        Assert.True(unexpected.Length == 0, string.Join('\n', unexpected));
     }
 }
