@@ -8,6 +8,23 @@ namespace Fabric.CommandLine.Sources;
 /// <summary>Reads the objects of a manifest as kubectl does: YAML or JSON, several documents, and lists of objects.</summary>
 public static class YamlObjects
 {
+    private static readonly string[] s_extensions = [".yaml", ".yml", ".json"];
+
+    /// <summary>Symbolic links are followed, so the depth is limited. Hidden folders such as .git are skipped.</summary>
+    private static readonly EnumerationOptions s_subfolders = new() { RecurseSubdirectories = true, MaxRecursionDepth = 16, IgnoreInaccessible = false };
+
+    /// <summary>The YAML and JSON files in a folder and its subfolders, sorted. Any other name is returned as it is.</summary>
+    /// <exception cref="IOException">The name is a URL, or a folder can't be read.</exception>
+    public static IEnumerable<string> FilesIn(string name)
+    {
+        if (name.Contains("://", StringComparison.Ordinal))
+            throw new IOException("URLs are not read: download the file, or pipe it to -f -");
+        if (!Directory.Exists(name))
+            return [name];
+        return Directory.GetFiles(name, "*", s_subfolders).Where(file => s_extensions.Contains(Path.GetExtension(file), StringComparer.OrdinalIgnoreCase))
+            .Order(StringComparer.Ordinal);
+    }
+
     /// <returns>Each object, with the 1-based numbers of its document and of that document's first line.</returns>
     /// <exception cref="FormatException">The text is not valid YAML, or a document is not an object; the message gives the position.</exception>
     public static IEnumerable<(int Document, JsonElement Object, long Line)> Read(string text)

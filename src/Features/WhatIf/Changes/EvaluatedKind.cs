@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json;
+using Fabric.Kubernetes;
 
 namespace Fabric.WhatIf;
 

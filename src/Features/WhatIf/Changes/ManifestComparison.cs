@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Fabric.CommandLine;
+using Fabric.Kubernetes;
 
 namespace Fabric.WhatIf;
 

@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text.Json;
 using Fabric.CommandLine;
 using Fabric.CommandLine.Sources;
+using Fabric.Kubernetes;
 
 namespace Fabric.WhatIf;
 
@@ -19,11 +20,6 @@ internal sealed class Manifests(string ns, bool validates)
     public const string StandardInput = "-", NoKind = "an object without kind";
 
     private const string SourceComment = "# Source: ";
-
-    private static readonly string[] s_extensions = [".yaml", ".yml", ".json"];
-
-    /// <summary>Symbolic links are followed, so the depth is limited. Hidden folders such as .git are skipped.</summary>
-    private static readonly EnumerationOptions s_subfolders = new() { RecurseSubdirectories = true, MaxRecursionDepth = 16, IgnoreInaccessible = false };
 
     private readonly OrderedDictionary<(string? Group, ObjectId Id), ManifestObject> _objects = [];
     private readonly List<string> _errors = [];
@@ -71,16 +67,11 @@ internal sealed class Manifests(string ns, bool validates)
 
     private static IEnumerable<string> FilesIn(string name)
     {
-        if (name.Contains("://", StringComparison.Ordinal))
-            throw new IOException("URLs are not read: download the file, or pipe it to -f -");
-        if (!Directory.Exists(name))
-            return [name];
         if (File.Exists(Path.Combine(name, "Chart.yaml")))
             throw new IOException("it is a chart that is not rendered: pipe the output of helm template to -f -");
         if (File.Exists(Path.Combine(name, "kustomization.yaml")))
             throw new IOException("it is a kustomization: pipe the output of kubectl kustomize to -f -");
-        return Directory.GetFiles(name, "*", s_subfolders).Where(file => s_extensions.Contains(Path.GetExtension(file), StringComparer.OrdinalIgnoreCase))
-            .Order(StringComparer.Ordinal);
+        return YamlObjects.FilesIn(name);
     }
 
     /// <summary>The template that each line of a rendered chart comes from, by the line's number.</summary>

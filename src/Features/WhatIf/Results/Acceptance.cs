@@ -4,6 +4,7 @@ using System.Text.Json;
 using Fabric.Actors;
 using Fabric.CommandLine;
 using Fabric.CommandLine.Sources;
+using Fabric.Kubernetes;
 using Fabric.Messages;
 
 namespace Fabric.WhatIf;

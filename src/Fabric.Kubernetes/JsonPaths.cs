@@ -1,6 +1,6 @@
 using System.Text.Json;
 
-namespace Fabric.WhatIf;
+namespace Fabric.Kubernetes;
 
 /// <summary>Reads nested fields of JSON whose shape has not been checked.</summary>
 public static class JsonPaths
@@ -19,6 +19,14 @@ public static class JsonPaths
     /// <returns>Null unless the field is a string.</returns>
     public static string? TextAt(this JsonElement json, params ReadOnlySpan<string> path) =>
         json.At(path) is { ValueKind: JsonValueKind.String } text ? text.GetString() : null;
+
+    /// <returns>Empty unless the field is a list.</returns>
+    public static IReadOnlyList<JsonElement> ItemsAt(this JsonElement json, params ReadOnlySpan<string> path) =>
+        json.At(path) is { ValueKind: JsonValueKind.Array } items ? [.. items.EnumerateArray()] : [];
+
+    /// <returns>Empty unless the field is an object.</returns>
+    public static IReadOnlyList<JsonProperty> FieldsAt(this JsonElement json, params ReadOnlySpan<string> path) =>
+        json.At(path) is { ValueKind: JsonValueKind.Object } fields ? [.. fields.EnumerateObject()] : [];
 
     public static bool AreEqual(JsonElement? one, JsonElement? other) =>
         one is { } first && other is { } second ? JsonElement.DeepEquals(first, second) : one is null && other is null;
