@@ -11,7 +11,7 @@ public sealed record PodObject(ObjectMeta Metadata, PodSpec? Spec = null, PodSta
 
 public sealed record PodSpec(
     string? NodeName = null, bool? HostNetwork = null, ImmutableArray<PodContainer>? Containers = null, ImmutableArray<PodContainer>? InitContainers = null,
-    string? DnsPolicy = null, string? RuntimeClassName = null);
+    string? DnsPolicy = null, string? RuntimeClassName = null, string? ServiceAccountName = null);
 
 /// <param name="RestartPolicy"><c>Always</c> makes an init container a sidecar.</param>
 public sealed record PodContainer(string? RestartPolicy = null, ImmutableArray<PodPort>? Ports = null);

@@ -10,5 +10,5 @@ public static class FormatLevel
     public const int First = 1;
 
     /// <summary>The highest level that this version reads.</summary>
-    public const int Newest = 4;
+    public const int Newest = 5;
 }

@@ -4,7 +4,8 @@ using System.Text.Json.Serialization;
 namespace Fabric.Messages;
 
 /// <summary>Destination ports of one protocol, written as <c>tcp</c> (all ports), <c>tcp/80</c> or <c>udp/8000-8010</c>.</summary>
-/// <param name="Protocol">The IP protocol: 6, 17 or 132.</param>
+/// <remarks>For ICMP and ICMPv6, the numbers are message types: <c>icmp/8</c>.</remarks>
+/// <param name="Protocol">The IP protocol: one of the constants.</param>
 /// <param name="First">0 with <paramref name="Last"/> 65535: every port.</param>
 [JsonConverter(typeof(ParsableJsonConverter<PortRange>))]
 public readonly record struct PortRange(byte Protocol, ushort First, ushort Last) : IComparable<PortRange>, ITextValue<PortRange>
@@ -12,6 +13,8 @@ public readonly record struct PortRange(byte Protocol, ushort First, ushort Last
     public const byte Tcp = 6;
     public const byte Udp = 17;
     public const byte Sctp = 132;
+    public const byte Icmp = 1;
+    public const byte Icmpv6 = 58;
 
     public PortRange(byte protocol, ushort port)
         : this(protocol, port, port)
@@ -23,7 +26,11 @@ public readonly record struct PortRange(byte Protocol, ushort First, ushort Last
 
     public bool IsAll => First == 0 && Last == ushort.MaxValue;
 
+    public bool IsIcmp => Protocol is Icmp or Icmpv6;
+
     public bool Contains(byte protocol, ushort port) => protocol == Protocol && port >= First && port <= Last;
+
+    public bool Contains(ConnectionTuple connection) => Contains(connection.Protocol, connection.PortOrType);
 
     public static PortRange Parse(ReadOnlySpan<char> s, IFormatProvider? provider = null) =>
         TryParse(s, provider, out var result) ? result : throw new FormatException($"'{s}' is not PROTOCOL, PROTOCOL/PORT or PROTOCOL/FIRST-LAST");
@@ -37,6 +44,8 @@ public readonly record struct PortRange(byte Protocol, ushort First, ushort Last
             "tcp" => Tcp,
             "udp" => Udp,
             "sctp" => Sctp,
+            "icmp" => Icmp,
+            "icmpv6" => Icmpv6,
             _ => 0,
         };
         if (protocol == 0)
@@ -59,7 +68,15 @@ public readonly record struct PortRange(byte Protocol, ushort First, ushort Last
 
     public override string ToString()
     {
-        var protocol = Protocol switch { Tcp => "tcp", Udp => "udp", Sctp => "sctp", var other => other.ToString(CultureInfo.InvariantCulture) };
+        var protocol = Protocol switch
+        {
+            Tcp => "tcp",
+            Udp => "udp",
+            Sctp => "sctp",
+            Icmp => "icmp",
+            Icmpv6 => "icmpv6",
+            var other => other.ToString(CultureInfo.InvariantCulture),
+        };
         return IsAll ? protocol
             : First == Last ? string.Create(CultureInfo.InvariantCulture, $"{protocol}/{First}")
             : string.Create(CultureInfo.InvariantCulture, $"{protocol}/{First}-{Last}");

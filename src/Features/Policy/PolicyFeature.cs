@@ -8,6 +8,9 @@ public static class PolicyFeature
 {
     public const FlowKind FlowKind = (FlowKind)5;
 
+    /// <summary>The format level with the peers and ICMP types of TrafficPolicies.</summary>
+    public const int TrafficPolicyLevel = 5;
+
     public static IContribution[] ForJournals() => [new PolicyEvents(), PolicyState.Empty, new PolicyLayout(), new PolicyHistory(), new PolicyTrace()];
 
     public static IContribution[] ForCommandLine() => [.. ForJournals(), new PolicyCommands()];

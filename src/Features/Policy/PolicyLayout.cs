@@ -18,5 +18,11 @@ public sealed class PolicyLayout : IFeatureTables
     /// <summary>reg7[16..31]: the same for EgressPolicy.</summary>
     public static Subfield EgressRound { get; } = OxmField.Registers[7][16, 31];
 
+    /// <summary>reg0[20]: the connection comes from a node's address, so it is not from outside the cluster. It is set only while a rule needs it.</summary>
+    public static Subfield SourceIsNode { get; } = OxmField.Registers[0][20, 20];
+
+    /// <summary>reg0[21]: the same for its destination.</summary>
+    public static Subfield TargetIsNode { get; } = OxmField.Registers[0][21, 21];
+
     public IEnumerable<FeatureTable> Tables => [new(EgressDeniedTable, "EgressDenied")];
 }

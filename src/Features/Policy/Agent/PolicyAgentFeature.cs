@@ -19,7 +19,7 @@ public sealed class PolicyAgentFeature : AgentFeature
         .CookieKinds(PolicyFeature.FlowKind)
         .Tables(new PolicyLayout().Tables)
         .PolicyPriorities()
-        .Bits(PolicyLayout.IngressRound, PolicyLayout.EgressRound);
+        .Bits(PolicyLayout.IngressRound, PolicyLayout.EgressRound, PolicyLayout.SourceIsNode, PolicyLayout.TargetIsNode);
 
     public static IContribution[] ForAgent() => [.. PolicyFeature.ForJournals(), new PolicyAgentFeature()];
 

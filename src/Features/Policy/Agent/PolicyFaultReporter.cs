@@ -7,7 +7,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.Policy.Agent;
 
-/// <summary>Reports errors in a policy as an Event, and for a ClusterNetworkPolicy also as a condition.</summary>
+/// <summary>Reports errors in a policy as an Event, and for a kind with a status also as a condition.</summary>
 /// <remarks>All agents find the same errors, so only the leader reports them. Lives on the event loop.</remarks>
 internal sealed class PolicyFaultReporter
 {
@@ -33,8 +33,8 @@ internal sealed class PolicyFaultReporter
     {
         var hadProblems = _policies.GetValueOrDefault(policy)?.Definition.Problems.Length > 0;
         _policies.Remove(policy);
-        // A ClusterNetworkPolicy also gets a condition when it has no errors.
-        if (summary is not null && (summary.Definition.Problems.Length > 0 || policy.Kind == ClusterNetworkPolicyObject.Resource.Kind))
+        // A policy with a status also gets a condition when it has no errors.
+        if (summary is not null && (summary.Definition.Problems.Length > 0 || PolicyStatusObject.ResourceOf(policy) is not null))
         {
             _policies[policy] = summary;
             _reports.Wake();
@@ -54,11 +54,11 @@ internal sealed class PolicyFaultReporter
     {
         try
         {
-            var involved = new InvolvedObject(ApiVersionOf(policy.Kind), policy.Kind, policy.Name, policy.Namespace, summary.Uid);
+            var involved = new InvolvedObject(PolicyKinds.Named(policy.Kind)!.ApiVersion, policy.Kind, policy.Name, policy.Namespace, summary.Uid);
             if (summary.Definition.Problems.Length > 0)
                 await WarningEvents.WriteAsync(api, _node, involved, Reason, FormatProblems(summary.Definition), _time.GetUtcNow(), cancellationToken);
-            if (policy.Kind == ClusterNetworkPolicyObject.Resource.Kind)
-                await WriteConditionAsync(api, policy, summary, cancellationToken);
+            if (PolicyStatusObject.ResourceOf(policy) is { } resource)
+                await WriteConditionAsync(api, resource, policy, summary, cancellationToken);
         }
         catch (KubernetesException e) when (e.Fault is ApiFault.NotFound or ApiFault.Invalid)
         {
@@ -66,9 +66,10 @@ internal sealed class PolicyFaultReporter
         }
     }
 
-    private async Task WriteConditionAsync(IKubernetesApi api, PolicyRef policy, PolicySummary summary, CancellationToken cancellationToken)
+    private async Task WriteConditionAsync(
+        IKubernetesApi api, ResourceKind<PolicyStatusObject> resource, PolicyRef policy, PolicySummary summary, CancellationToken cancellationToken)
     {
-        var stored = await api.GetAsync(PolicyStatusObject.Resource, null, policy.Name, cancellationToken);
+        var stored = await api.GetAsync(resource, policy.Namespace, policy.Name, cancellationToken);
         var condition = PolicyStatusObject.Condition(summary.Definition, _time.GetUtcNow());
         if (stored.Status?.Conditions?.FirstOrDefault(c => c.Type == condition.Type) is { } existing && existing.Status == condition.Status)
         {
@@ -76,13 +77,9 @@ internal sealed class PolicyFaultReporter
                 return;
             condition = condition with { LastTransitionTime = existing.LastTransitionTime };
         }
-        await api.PatchAsync(PolicyStatusObject.Resource, null, policy.Name, PolicyStatusObject.Patch(policy.Name, condition), "status", cancellationToken);
+        await api.PatchAsync(resource, policy.Namespace, policy.Name, PolicyStatusObject.Patch(resource, policy.Name, condition), "status", cancellationToken);
     }
 
     /// <summary>All errors of a policy.</summary>
     public static string FormatProblems(PolicyDefinition policy) => string.Join("; ", policy.Problems.Select(p => $"{p}"));
-
-    private static string ApiVersionOf(string kind) => kind == NetworkPolicyObject.Resource.Kind ? NetworkPolicyObject.Resource.ApiVersion
-        : kind == ClusterNetworkPolicyObject.Resource.Kind ? ClusterNetworkPolicyObject.Resource.ApiVersion
-        : MultiNetworkPolicyObject.Resource.ApiVersion;
 }

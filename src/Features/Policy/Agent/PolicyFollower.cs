@@ -41,6 +41,7 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
     private readonly LoggedDrops _loggedDrops;
     private readonly ReceivedPolicies _policies;
     private readonly PolicyObjects _objects;
+    private readonly UpgradeGate _gate;
     private readonly PolicyFaultReporter _faults;
     private readonly ServiceCidrCheck _serviceCidrCheck;
     private readonly SliceWriter<PolicyState, PoliciesChanged> _journal;
@@ -67,7 +68,8 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
         _journal = CreateWriter(host, projection, node);
         _faults = new PolicyFaultReporter(api, node, () => IsLeader(), queues, loggers.CreateLogger<PolicyFaultReporter>());
         _serviceCidrCheck = new ServiceCidrCheck(api, options.ServiceCidrs, time, loggers.CreateLogger<ServiceCidrCheck>(), jitter);
-        _objects = new PolicyObjects(api, time, loggers.CreateLogger<PolicyObjects>(), jitter, OnChanged, OnChanged, OnChanged);
+        _gate = new UpgradeGate(() => projection.Journal.Level, OnChanged, time);
+        _objects = new PolicyObjects(api, time, loggers.CreateLogger<PolicyObjects>(), jitter, _gate.OnChanged, OnChanged, OnChanged);
         _watched = new WatchedPeers(api, node, time, loggers.CreateLogger<WatchedPeers>(), jitter);
         _watched.SetClusterCidrs(options.ClusterCidrs);
         _peers = new SharedPeers(_watched, peerSource, () => IsLeader(), time, loggers.CreateLogger<SharedPeers>(), jitter)
@@ -130,6 +132,7 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
         if (_admission.IsForbidden)
             return null;
         await _admission.AdmitAsync(pod, cancellationToken);
+        _gate.Recheck();
         if (!_writer.HasBacklog)
             return null;
         var journalled = _writer.WaitForPodAsync(pod, cancellationToken);
@@ -156,7 +159,7 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
                 [
                     _objects.RunAsync(_queue.Add, token), _peers.RunAsync(token), _faults.RunAsync(token), _serviceCidrCheck.RunAsync(token),
                     _knownPods.CacheChanged.SubscribeAsync(_queue.Add, token), _admission.FetchUnknownPodsAsync(_knownPods, _queue.Add, token),
-                    _queue.RunAsync(ReconcileAsync, token),
+                    _gate.RunAsync(token), _queue.RunAsync(ReconcileAsync, token),
                 ], cancellationToken);
         }
         finally
@@ -286,8 +289,8 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
             _watched.SetClusterCidrs(bridge.ClusterCidrs);
         if (PeerNodes.DescribeChange(before, now) is not { } reason)
             return;
-        var nodes = PeerNodes.Of(now);
-        EnqueueChange(new(reason), policies => policies.SetNodes(nodes));
+        var (nodes, podNetwork) = (PeerNodes.Of(now), PeerNodes.PodNetworkOf(now));
+        EnqueueChange(new(reason), policies => policies.SetNodes(nodes, podNetwork));
     }
 
     /// <summary>Queues a change that may affect the policies on this node.</summary>

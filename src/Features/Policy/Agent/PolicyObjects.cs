@@ -17,14 +17,12 @@ public interface IPolicyObjectListener
 
 /// <summary>Watches the cluster's policies and namespaces. Lives on the event loop.</summary>
 /// <remarks>
-/// They are few and rarely change, so each agent has all of them. A cluster may lack the kinds ClusterNetworkPolicy and MultiNetworkPolicy, which need
-/// their own CRDs.
+/// They are few and rarely change, so each agent has all of them. A cluster may lack all kinds but NetworkPolicy, because they need their own CRDs.
 /// </remarks>
 internal sealed class PolicyObjects
 {
-    private readonly Informer<NetworkPolicyObject, PolicySummary> _policies;
-    private readonly Informer<ClusterNetworkPolicyObject, PolicySummary> _clusterPolicies;
-    private readonly Informer<MultiNetworkPolicyObject, PolicySummary> _multiPolicies;
+    private readonly IPolicyWatch _policies, _multiPolicies;
+    private readonly ImmutableArray<IPolicyWatch> _kinds;
     private readonly Informer<AttachmentObject, AttachmentObject> _attachments;
     private readonly Informer<NamespaceObject, NamespaceSummary> _namespaces;
 
@@ -34,9 +32,13 @@ internal sealed class PolicyObjects
     public PolicyObjects(IKubernetesApi api, TimeProvider time, ILogger<PolicyObjects> log, Func<double> jitter, Action<PolicyRef, PolicySummary?> policy,
         Action<string, NamespaceSummary?> ns, Action<string, NetworkName?> attachment)
     {
-        _policies = CreateInformer(NetworkPolicyObject.Resource, PolicyReader.Read, o => o.Spec, false);
-        _clusterPolicies = CreateInformer(ClusterNetworkPolicyObject.Resource, PolicyReader.Read, o => o.Spec, true);
-        _multiPolicies = CreateInformer(MultiNetworkPolicyObject.Resource, PolicyReader.Read, o => o.Spec, true);
+        _policies = Watch(NetworkPolicyObject.Resource, PolicyReader.Read, o => o.Spec);
+        _multiPolicies = Watch(MultiNetworkPolicyObject.Resource, PolicyReader.Read, o => o.Spec);
+        _kinds =
+        [
+            _policies, Watch(ClusterNetworkPolicyObject.Resource, PolicyReader.Read, o => o.Spec), _multiPolicies,
+            Watch(TrafficPolicyObject.Resource, PolicyReader.Read, o => o.Spec), Watch(ClusterTrafficPolicyObject.Resource, PolicyReader.Read, o => o.Spec),
+        ];
         _attachments = new(api, AttachmentObject.Resource, ObjectQuery.All, o => o, time, log, jitter)
         {
             ListsFromCache = true,
@@ -50,22 +52,21 @@ internal sealed class PolicyObjects
             OnChanged = (key, summary) => ns(key.Name, NotifyIfDeleted(NamespaceObject.Resource, key, summary)),
         };
 
-        Informer<T, PolicySummary> CreateInformer<T>(ResourceKind<T> kind, Func<T, PolicyDefinition> read, Func<T, JsonElement?> specOf, bool mayBeAbsent)
-            where T : class, IApiObject =>
-                new(api, kind, ObjectQuery.All, o => Notify(kind, o, specOf(o), new PolicySummary(read(o), o.Metadata.Uid ?? "", o.Metadata.Generation ?? 0)),
-                time, log, jitter)
+        IPolicyWatch Watch<T>(ResourceKind<T> kind, Func<T, PolicyDefinition> read, Func<T, JsonElement?> specOf)
+            where T : class, IApiObject => new PolicyWatch<T>(kind, new(api, kind, ObjectQuery.All,
+                o => Notify(kind, o, specOf(o), new PolicySummary(read(o), o.Metadata.Uid ?? "", o.Metadata.Generation ?? 0)), time, log, jitter)
             {
                 ListsFromCache = true,
-                IsOptional = mayBeAbsent,
+                IsOptional = kind.Kind != NetworkPolicyObject.Resource.Kind,
                 OnChanged = (key, summary) => policy(new PolicyRef(kind.Kind, key.Namespace, key.Name), NotifyIfDeleted(kind, key, summary)),
-            };
+            });
     }
 
     public IPolicyObjectListener? Listener { get; set; }
 
     /// <summary>All policies that are known. Those of a namespace in audit mode are marked as audited.</summary>
     public IEnumerable<PolicyDefinition> Definitions =>
-        _policies.Objects.Values.Concat(_clusterPolicies.Objects.Values).Concat(_multiPolicies.Objects.Values).Select(n => n.Definition)
+        _kinds.SelectMany(watch => watch.Policies).Select(n => n.Definition)
             .Select(p => p.Ref.Namespace is { } ns && _namespaces.Objects.GetValueOrDefault(new ObjectKey(null, ns)) is { IsAudited: true }
                 ? p with { IsAudited = true } : p);
 
@@ -76,10 +77,8 @@ internal sealed class PolicyObjects
     /// <summary>Whether every kind has been read once. An optional kind that RBAC forbids is skipped, unless that would drop enforced policies.</summary>
     public bool HaveSynced(PolicyState enforced)
     {
-        var (cluster, multi) = (ClusterNetworkPolicyObject.Resource, MultiNetworkPolicyObject.Resource);
-        return _policies.HasSynced && _namespaces.HasSynced
-            && (_clusterPolicies.HasSynced || MaySkip(_clusterPolicies.Fault, cluster)) && (_multiPolicies.HasSynced || MaySkip(_multiPolicies.Fault, multi))
-            && (_multiPolicies.Objects.IsEmpty || _attachments.HasSynced || MaySkip(_attachments.Fault, multi));
+        return _policies.HasSynced && _namespaces.HasSynced && _kinds.All(watch => watch.HasSynced || MaySkip(watch.Fault, watch.Kind))
+            && (!_multiPolicies.Policies.Any() || _attachments.HasSynced || MaySkip(_attachments.Fault, _multiPolicies.Kind));
 
         bool MaySkip(KubernetesException? fault, ResourceKind kind) => IsForbidden(fault) && !enforced.Rules.Values.Select(rule => rule.Policy)
             .Concat(enforced.Pods.Values.SelectMany(pod => (pod.IngressPolicies ?? []).Concat(pod.EgressPolicies ?? []))).Any(p => p.Kind == kind.Kind);
@@ -89,7 +88,8 @@ internal sealed class PolicyObjects
     public bool AreForbidden => !_policies.HasSynced && IsForbidden(_policies.Fault) || !_namespaces.HasSynced && IsForbidden(_namespaces.Fault);
 
     /// <summary>Why policies can't be read from the API, or null.</summary>
-    public string? Fault => (_policies.Fault ?? _namespaces.Fault ?? _clusterPolicies.Fault ?? _multiPolicies.Fault ?? _attachments.Fault)?.Message;
+    public string? Fault =>
+        (_policies.Fault ?? _namespaces.Fault ?? _kinds.Select(watch => watch.Fault).FirstOrDefault(fault => fault is not null) ?? _attachments.Fault)?.Message;
 
     /// <summary>Watches the objects until cancelled.</summary>
     /// <param name="changed">Called after each change, including changes of <see cref="HaveSynced"/> and <see cref="Fault"/>.</param>
@@ -97,17 +97,15 @@ internal sealed class PolicyObjects
     {
         await TaskGroup.RunAsync(token =>
             [
-                _policies.RunAsync(token), _clusterPolicies.RunAsync(token), _multiPolicies.RunAsync(token), _namespaces.RunAsync(token),
-                FollowAttachmentsAsync(token),
-                .. new[] { _policies.Changed, _clusterPolicies.Changed, _multiPolicies.Changed, _attachments.Changed, _namespaces.Changed }
-                    .Select(s => s.SubscribeAsync(changed, token)),
+                .. _kinds.Select(watch => watch.RunAsync(token)), _namespaces.RunAsync(token), FollowAttachmentsAsync(token),
+                .. _kinds.Select(watch => watch.Changed).Concat([_attachments.Changed, _namespaces.Changed]).Select(s => s.SubscribeAsync(changed, token)),
             ], cancellationToken);
     }
 
     /// <summary>Watches network attachments once there is a MultiNetworkPolicy, because no other kind needs them.</summary>
     private async Task FollowAttachmentsAsync(CancellationToken cancellationToken)
     {
-        await _multiPolicies.Changed.UntilAsync(() => !_multiPolicies.Objects.IsEmpty, cancellationToken);
+        await _multiPolicies.Changed.UntilAsync(() => _multiPolicies.Policies.Any(), cancellationToken);
         await _attachments.RunAsync(cancellationToken);
     }
 

@@ -7,7 +7,7 @@ public sealed record PolicyOptions(bool IsEnabled, LoggedDrops LoggedDrops)
 {
     public static OptionSpec[] Specs =>
     [
-        new("network-policy", "on|off", "Enforce the cluster's NetworkPolicies, ClusterNetworkPolicies and MultiNetworkPolicies.", "on"),
+        new("network-policy", "on|off", "Enforce the cluster's network policies of all kinds.", "on"),
         new("log-drops", "annotated|all|off",
             "Log the packets that policies drop: where the annotation fabric.cni.dev/log-drops is set, all, or none.", "annotated"),
     ];
@@ -24,7 +24,7 @@ public sealed record PolicyOptions(bool IsEnabled, LoggedDrops LoggedDrops)
 /// <summary>Which of the packets that policies drop are logged.</summary>
 public enum LoggedDrops
 {
-    /// <summary>Packets of isolated pods in an annotated Namespace, and packets that an annotated ClusterNetworkPolicy denies.</summary>
+    /// <summary>Packets of isolated pods in an annotated Namespace, and packets that an annotated policy denies.</summary>
     Annotated,
 
     All,

@@ -39,6 +39,7 @@ internal static class PolicyParts
         .AddStatus<PolicyFollower>()
         .AddSingleton(FlowOwnerKind.Of(NetworkPolicyObject.Resource)).AddSingleton(FlowOwnerKind.Of(ClusterNetworkPolicyObject.Resource))
         .AddSingleton(FlowOwnerKind.Of(MultiNetworkPolicyObject.Resource))
+        .AddSingleton(FlowOwnerKind.Of(TrafficPolicyObject.Resource)).AddSingleton(FlowOwnerKind.Of(ClusterTrafficPolicyObject.Resource))
         .AddPolicyStatus();
 
     /// <summary>Turns policies off, and discards the policy state of a previous agent.</summary>

@@ -6,24 +6,26 @@ using Fabric.Kubernetes;
 
 namespace Fabric.Policy.Agent;
 
-/// <summary>A ClusterNetworkPolicy's status, in which each network plugin has conditions of its own.</summary>
+/// <summary>A policy's status. In that of a ClusterNetworkPolicy, each network plugin has conditions of its own.</summary>
 internal sealed record PolicyStatusObject(ObjectMeta Metadata, PolicyStatus? Status = null) : IApiObject
 {
     public const string AcceptedType = "fabric.cni.dev/Accepted";
 
-    public static ResourceKind<PolicyStatusObject> Resource { get; } = new(
-        ClusterNetworkPolicyObject.Resource.Group, ClusterNetworkPolicyObject.Resource.Version, ClusterNetworkPolicyObject.Resource.Kind,
-        ClusterNetworkPolicyObject.Resource.Plural, IsNamespaced: false, PolicyStatusJson.Default.PolicyStatusObject);
+    /// <returns>Null if this kind of policy has no status.</returns>
+    public static ResourceKind<PolicyStatusObject>? ResourceOf(PolicyRef policy) =>
+        PolicyKinds.Named(policy.Kind) is { } kind && kind != NetworkPolicyObject.Resource && kind != MultiNetworkPolicyObject.Resource
+            ? new(kind.Group, kind.Version, kind.Kind, kind.Plural, kind.IsNamespaced, PolicyStatusJson.Default.PolicyStatusObject)
+            : null;
 
     public static ObjectCondition Condition(PolicyDefinition policy, DateTimeOffset at) => policy.Problems.IsEmpty
         ? new ObjectCondition(AcceptedType, "True", "Enforced", "all of it is enforced", at)
         : new ObjectCondition(AcceptedType, "False", "Faulty", PolicyFaultReporter.FormatProblems(policy), at);
 
     /// <summary>Sets this condition and leaves all others alone.</summary>
-    public static ApiPatch Patch(string name, ObjectCondition condition) => new ApiPatch.Apply(JsonSerializer.SerializeToUtf8Bytes(new JsonObject
+    public static ApiPatch Patch(ResourceKind kind, string name, ObjectCondition condition) => new ApiPatch.Apply(JsonSerializer.SerializeToUtf8Bytes(new JsonObject
     {
-        ["apiVersion"] = Resource.ApiVersion,
-        ["kind"] = Resource.Kind,
+        ["apiVersion"] = kind.ApiVersion,
+        ["kind"] = kind.Kind,
         ["metadata"] = new JsonObject { ["name"] = name },
         ["status"] = new JsonObject { ["conditions"] = new JsonArray(JsonSerializer.SerializeToNode(condition, PolicyStatusJson.Default.ObjectCondition)) },
     }, PolicyStatusJson.Default.JsonObject), "fabric", Force: true);

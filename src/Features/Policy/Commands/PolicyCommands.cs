@@ -10,7 +10,7 @@ namespace Fabric.Policy;
 /// <summary><c>fabric policies</c> and <c>fabric policy</c>, and policies in <c>fabric trace</c> and in support bundles.</summary>
 internal sealed class PolicyCommands : ICommandSource, ITraceView, IClusterObjects
 {
-    public IEnumerable<string> Resources => ["networkpolicies", "clusternetworkpolicies", "multi-networkpolicies"];
+    public IEnumerable<string> Resources => PolicyKinds.All.Select(kind => kind.Plural);
 
     public void AddTo(CommandTree tree)
     {

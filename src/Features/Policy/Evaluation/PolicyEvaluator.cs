@@ -50,10 +50,10 @@ public sealed class PolicyEvaluator(PolicyState state)
         var rules = RulesOf(pod, direction);
         if (FirstMatch(rules, PolicyTier.Admin, connection) is { Action: not PolicyAction.Pass } admin)
             return (OutcomeOf(admin), admin);
+        if (FirstMatch(rules, PolicyTier.NetworkPolicy, connection) is { } rule)
+            return (OutcomeOf(rule), rule);
         if (direction == PolicyDirection.Ingress ? pod.IsIngressIsolated : pod.IsEgressIsolated)
-            return FirstMatch(rules, PolicyTier.NetworkPolicy, connection) is { } accepting
-                ? (PolicyOutcome.Accepted, accepting)
-                : (PolicyOutcome.NoRule, null);
+            return (PolicyOutcome.NoRule, null);
         return FirstMatch(rules, PolicyTier.Baseline, connection) is { Action: not PolicyAction.Pass } last
             ? (OutcomeOf(last), last)
             : (PolicyOutcome.NotSelected, null);
@@ -96,6 +96,7 @@ public sealed class PolicyEvaluator(PolicyState state)
     private static (int Order, int Rank, uint Id) SortKeyOf(PolicyRule rule, AppliedRule applied) => rule switch
     {
         { Tier: not PolicyTier.NetworkPolicy } => (rule.Order, rule.MatchesAll || rule.HasNamedPorts ? 1 : 0, rule.Id),
+        { Action: PolicyAction.Deny } => (rule.Order, 0, rule.Id),
         { Domain: not null } => (0, 2, rule.Id),
         { MatchesAll: false } => (0, 3, rule.Id),
         _ => (0, applied.Port is null ? 1 : 0, rule.Id),
@@ -125,7 +126,7 @@ public sealed class PolicyEvaluator(PolicyState state)
         {
             // An egress rule's named ports are stored with its peers.
             { HasNamedPorts: true, Direction: PolicyDirection.Ingress } => applied.Port is not null,
-            { Ports: { } ports } => ports.Any(p => p.Contains(connection.Protocol, connection.Port)),
+            { Ports: { } ports } => ports.Any(p => p.Contains(connection)),
             _ => true,
         };
 
@@ -138,7 +139,7 @@ public sealed class PolicyEvaluator(PolicyState state)
         var other = rule.Direction == PolicyDirection.Ingress ? connection.Source : connection.Target;
         return names.Any(name => MembersAt?.Invoke(name, other) is { } members
             ? members.Any(member => anyPort || member.Port?.Contains(connection.Protocol, connection.Port) != false)
-            : GetSet(name).Contains(other, anyPort ? null : connection));
+            : GetSet(name).Contains(other, anyPort ? null : connection) && !(OutsideSets.IsOutside(name) && GetSet(OutsideSets.Nodes).Contains(other, null)));
     }
 
     private PeerIndex GetSet(string name)
@@ -152,7 +153,7 @@ public sealed class PolicyEvaluator(PolicyState state)
     private ImmutableArray<NearMiss> FindNearMisses(ImmutableArray<(PolicyRule Rule, AppliedRule Applied)> rules, ConnectionTuple connection) =>
     [
         .. (from r in rules
-            where r.Rule.Tier == PolicyTier.NetworkPolicy && (r.Rule.Peers is not [] || r.Rule.Domain is not null)
+            where r.Rule is { Tier: PolicyTier.NetworkPolicy, Action: PolicyAction.Accept } && (r.Rule.Peers is not [] || r.Rule.Domain is not null)
             let hasPeer = MatchesPeer(r.Rule, connection, anyPort: true)
             where hasPeer || (r.Rule.Domain is null && MatchesPort(r.Rule, r.Applied, connection)
                 && !(r.Rule.HasNamedPorts && r.Rule.Direction == PolicyDirection.Egress))

@@ -3,7 +3,7 @@ using Fabric.Messages;
 namespace Fabric.Policy;
 
 /// <summary>The object that a rule comes from.</summary>
-/// <param name="Kind">NetworkPolicy, ClusterNetworkPolicy or MultiNetworkPolicy.</param>
+/// <param name="Kind">One of <see cref="PolicyKinds.All"/>.</param>
 /// <param name="Namespace">Null: the kind is cluster-scoped.</param>
 public sealed record PolicyRef([property: Redact(Sensitive.Identifier)] string Kind, [property: Redact(Sensitive.Namespace)] string? Namespace, string Name)
     : IComparable<PolicyRef>

@@ -7,7 +7,7 @@ namespace Fabric.Policy;
 /// <summary>A rule of a policy, as a node applies it to its pods.</summary>
 /// <param name="Id">1 or more. It appears in flows and conntrack labels, so a rule keeps it for its lifetime, even across restarts.</param>
 /// <param name="Part">The rule's position in its object: <c>ingress[0]</c>. One rule of the object may compile to several of these.</param>
-/// <param name="Order">Within the tier, the lowest matching order decides. 0 for <see cref="PolicyTier.NetworkPolicy"/>, whose rules are additive.</param>
+/// <param name="Order">Within the tier, the lowest matching order decides. In <see cref="PolicyTier.NetworkPolicy"/>, Deny rules have -1 and all others 0.</param>
 /// <param name="Network">The virtual network of a MultiNetworkPolicy; null: the default network.</param>
 /// <param name="Peers">The sets of peer addresses, any of which may match; null: all peers.</param>
 /// <param name="Ports">The destination's ports, any of which may match; null: every port of every protocol.</param>
@@ -48,6 +48,14 @@ public sealed record PolicyRule(
     [JsonIgnore]
     public bool MatchesAll => Peers is null && Ports is null;
 
+    /// <summary>Whether it has one of the <see cref="OutsideSets"/> as a peer.</summary>
+    [JsonIgnore]
+    public bool HasOutsidePeers => Peers?.Any(OutsideSets.IsOutside) == true;
+
+    /// <summary>All sets that decide whether it matches a peer.</summary>
+    [JsonIgnore]
+    public ImmutableArray<string> UsedSets => HasOutsidePeers ? [.. Peers!.Value, OutsideSets.Nodes] : Peers ?? [];
+
     // ImmutableArray compares by reference, but this record needs value equality.
     public bool Equals(PolicyRule? other) => other is not null && (LogsDrops, Domain, DomainLabel) == (other.LogsDrops, other.Domain, other.DomainLabel)
         && (Id, Policy, Part, Direction, Tier, Order, Action) == (other.Id, other.Policy, other.Part, other.Direction, other.Tier, other.Order, other.Action)
@@ -80,7 +88,7 @@ public enum PolicyTier
     [JsonStringEnumMemberName("admin")]
     Admin,
 
-    /// <summary>NetworkPolicies. A pod that they select is isolated: traffic that none of them allows is dropped.</summary>
+    /// <summary>NetworkPolicies and TrafficPolicies. If they isolate a pod, traffic that none of them allows is dropped.</summary>
     [JsonStringEnumMemberName("networkPolicy")]
     NetworkPolicy,
 

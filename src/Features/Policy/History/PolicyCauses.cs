@@ -17,7 +17,7 @@ internal sealed class PolicyCauses(NodeHistory history)
     public async Task<CauseChain> FindAsync(PolicyVerdict verdict, NodeState state, CancellationToken cancellationToken)
     {
         var rules = verdict.Pod.Rules.Select(r => r.Rule).ToHashSet();
-        var sets = rules.SelectMany(id => state.Policies.Rules.GetValueOrDefault(id)?.Peers ?? []).ToHashSet(StringComparer.Ordinal);
+        var sets = rules.SelectMany(id => state.Policies.Rules.GetValueOrDefault(id)?.UsedSets ?? []).ToHashSet(StringComparer.Ordinal);
         var peer = verdict.Direction == PolicyDirection.Ingress ? verdict.Connection.Source : verdict.Connection.Target;
         var checks = 0;
         foreach (var stream in await history.ListStreamsAsync(ObservedPolicies.Prefix, cancellationToken))
@@ -63,7 +63,7 @@ internal sealed class PolicyCauses(NodeHistory history)
                 || hasIsolated && isAboutPod && verdict.IsolatingPolicies.Contains(policy);
         }
         return isAboutPod || cause.Sets.Any(set => set.Added.Concat(set.Removed).Any(member => member.Block.Contains(peer))
-            && (ServiceSets.IsServiceSet(set.Set) || deciding.Any(rule => rule.Peers?.Contains(set.Set) == true)));
+            && (ServiceSets.IsServiceSet(set.Set) || deciding.Any(rule => rule.UsedSets.Contains(set.Set))));
     }
 
     /// <summary>Whether the connection was blocked for the same reason before an event, in which case the event changed something unrelated.</summary>

@@ -1,8 +1,21 @@
+using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using Fabric.Kubernetes;
 
 namespace Fabric.Policy;
+
+public static class PolicyKinds
+{
+    public static ImmutableArray<ResourceKind> All { get; } =
+    [
+        NetworkPolicyObject.Resource, ClusterNetworkPolicyObject.Resource, MultiNetworkPolicyObject.Resource, TrafficPolicyObject.Resource,
+        ClusterTrafficPolicyObject.Resource,
+    ];
+
+    /// <returns>Null if it is not a kind of policy.</returns>
+    public static ResourceKind? Named(string kind) => All.FirstOrDefault(resource => resource.Kind == kind);
+}
 
 /// <summary>A NetworkPolicy (networking.k8s.io/v1).</summary>
 /// <param name="Spec">The raw JSON. <see cref="PolicyReader"/> parses it, so that an invalid field affects no other field or object.</param>
@@ -30,6 +43,23 @@ public sealed record MultiNetworkPolicyObject(ObjectMeta Metadata, JsonElement? 
         PolicyObjectJson.Default.MultiNetworkPolicyObject);
 }
 
+/// <summary>A TrafficPolicy (fabric.cni.dev/v1alpha1).</summary>
+/// <param name="Spec"><inheritdoc cref="NetworkPolicyObject" path="/param[@name='Spec']"/></param>
+public sealed record TrafficPolicyObject(ObjectMeta Metadata, JsonElement? Spec = null) : IApiObject
+{
+    public static ResourceKind<TrafficPolicyObject> Resource { get; } = new(
+        "fabric.cni.dev", "v1alpha1", "TrafficPolicy", "trafficpolicies", IsNamespaced: true, PolicyObjectJson.Default.TrafficPolicyObject);
+}
+
+/// <summary>A ClusterTrafficPolicy (fabric.cni.dev/v1alpha1).</summary>
+/// <param name="Spec"><inheritdoc cref="NetworkPolicyObject" path="/param[@name='Spec']"/></param>
+public sealed record ClusterTrafficPolicyObject(ObjectMeta Metadata, JsonElement? Spec = null) : IApiObject
+{
+    public static ResourceKind<ClusterTrafficPolicyObject> Resource { get; } = new(
+        "fabric.cni.dev", "v1alpha1", "ClusterTrafficPolicy", "clustertrafficpolicies", IsNamespaced: false,
+        PolicyObjectJson.Default.ClusterTrafficPolicyObject);
+}
+
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
     DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
@@ -38,4 +68,6 @@ public sealed record MultiNetworkPolicyObject(ObjectMeta Metadata, JsonElement? 
 [JsonSerializable(typeof(NetworkPolicyObject))]
 [JsonSerializable(typeof(ClusterNetworkPolicyObject))]
 [JsonSerializable(typeof(MultiNetworkPolicyObject))]
+[JsonSerializable(typeof(TrafficPolicyObject))]
+[JsonSerializable(typeof(ClusterTrafficPolicyObject))]
 internal sealed partial class PolicyObjectJson : JsonSerializerContext;

@@ -21,6 +21,9 @@ public sealed class PeerIndex
     private readonly ServiceIndex _services = new();
     private readonly Dictionary<string, ImmutableArray<PolicyPeer>> _serviceAddresses = new(StringComparer.Ordinal);
 
+    /// <summary>The API server's addresses, by the name of their EndpointSlice.</summary>
+    private readonly Dictionary<string, ImmutableArray<PolicyPeer>> _apiServers = new(StringComparer.Ordinal);
+
     /// <summary>Sets a namespace's labels. Until they are known, its only label is its name.</summary>
     public void SetNamespace(string name, ImmutableSortedDictionary<string, string> labels)
     {
@@ -69,7 +72,12 @@ public sealed class PeerIndex
 
     /// <param name="name">The EndpointSlice's name.</param>
     /// <param name="endpoints">Null if the slice was deleted or is empty.</param>
-    public void SetEndpoints(string ns, string name, SliceEndpoints? endpoints) => Replace(_services.SetSlice(ns, name, endpoints));
+    public void SetEndpoints(string ns, string name, SliceEndpoints? endpoints)
+    {
+        Replace(_services.SetSlice(ns, name, endpoints));
+        if (ns == ApiServerService.Namespace)
+            SetApiServers(name, endpoints?.Service == ApiServerService.Name ? endpoints.Addresses : []);
+    }
 
     /// <summary>Sets the ranges of the pod network.</summary>
     public void SetClusterCidrs(ImmutableArray<Cidr> cidrs) => Replace(_services.SetClusterCidrs(cidrs));
@@ -123,6 +131,19 @@ public sealed class PeerIndex
         ImmutableArray<PeerSelector> changed = [.. _changed];
         _changed.Clear();
         return changed;
+    }
+
+    private void SetApiServers(string slice, ImmutableArray<IpAddress> addresses)
+    {
+        ImmutableArray<PolicyPeer> old = _apiServers.GetValueOrDefault(slice, []), @new = [.. addresses.Select(a => new PolicyPeer(new Cidr(a, a.Width)))];
+        _apiServers.Remove(slice);
+        if (!@new.IsEmpty)
+            _apiServers[slice] = @new;
+        foreach (var selector in new[] { PeerSelector.ApiServer, PeerSelector.ApiServer.AsSource() })
+        {
+            if (_sets.TryGetValue(selector, out var set))
+                Replace(set, old, @new);
+        }
     }
 
     private NamespacePods GetOrAddNamespace(string name)
@@ -240,6 +261,7 @@ public sealed class PeerIndex
 
     private IEnumerable<PolicyPeer> FindServices(PeerSelector selector) =>
         selector == PeerSelector.ServiceCidrs ? _serviceAddresses.Values.SelectMany(blocks => blocks)
+        : selector.IsApiServer ? _apiServers.Values.SelectMany(addresses => addresses)
         : selector.ListsServices ? _services.All.Where(o => o.List == selector).Select(o => o.Service)
         : FindEndpoints(ServiceSets.ServiceOf($"{selector}"));
 

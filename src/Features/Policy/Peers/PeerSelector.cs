@@ -12,9 +12,12 @@ namespace Fabric.Policy;
 /// <c>pods app=web in namespace shop</c>, <c>pods in namespaces team=a,env in (x,y)</c>, <c>port http/tcp of pods</c>, <c>nodes zone=a</c>. The suffix
 /// <c>at 10.0.0.0/8 except 10.1.0.0/16</c> keeps only addresses in a block, and <c>on shop/lan</c> selects the pods' addresses on that network attachment.
 /// There may be several ports and attachments, separated by commas. The <see cref="ServiceSets"/> are selectors too, but no rule names them.
+/// <c>API server</c> selects the API server's endpoints. It and <c>nodes</c> have the prefix <c>from</c> as the peers of an ingress rule.
 /// </remarks>
 public sealed class PeerSelector : IEquatable<PeerSelector>, IComparable<PeerSelector>
 {
+    internal const string SourcePrefix = "from ";
+
     private readonly string _text;
 
     private PeerSelector(PodScope? pods, LabelSelector? nodes, ImmutableArray<PortName> ports, IpBlock? block, ImmutableArray<string> attachments)
@@ -27,7 +30,10 @@ public sealed class PeerSelector : IEquatable<PeerSelector>, IComparable<PeerSel
             attachments.IsEmpty ? "" : $" on {string.Join(',', attachments)}");
     }
 
-    private PeerSelector(string services) => (_text, Ports, Attachments) = (services, [], []);
+    private PeerSelector(string text) => (_text, Ports, Attachments) = (text, [], []);
+
+    /// <summary>The addresses of the endpoints of the Service default/kubernetes.</summary>
+    public static PeerSelector ApiServer { get; } = new("API server") { IsApiServer = true };
 
     /// <summary>The ClusterIPs and ports with endpoints outside the pod network. Policies evaluate connections to them before DNAT.</summary>
     public static PeerSelector NonPodServices { get; } = new(ServiceSets.NonPodServices);
@@ -42,9 +48,17 @@ public sealed class PeerSelector : IEquatable<PeerSelector>, IComparable<PeerSel
     public PodScope? Scope { get; }
 
     /// <summary>Null: it selects pods, or is about Services.</summary>
-    public LabelSelector? NodeLabels { get; }
+    public LabelSelector? NodeLabels { get; private init; }
 
-    /// <summary>Whether it is one of the <see cref="ServiceSets"/>.</summary>
+    public bool IsApiServer { get; private init; }
+
+    /// <summary>Whether it selects nodes or the API server as clients. A node's packets don't come from all addresses at which pods reach it.</summary>
+    public bool IsSource { get; private init; }
+
+    /// <summary>Whether its members may be nodes, which have further addresses on the pod network.</summary>
+    public bool SelectsHosts => NodeLabels is not null || IsApiServer;
+
+    /// <summary>Whether its members come from Services: it is one of the <see cref="ServiceSets"/>, or the API server.</summary>
     public bool IsServiceSet => Scope is null && NodeLabels is null;
 
     /// <summary>Whether its members are Services, each of which has a set of endpoints.</summary>
@@ -79,6 +93,9 @@ public sealed class PeerSelector : IEquatable<PeerSelector>, IComparable<PeerSel
     /// <exception cref="InvalidOperationException">It selects nodes.</exception>
     public PeerSelector WithAttachments(IEnumerable<string> attachments) =>
         new(RequirePods(), null, Ports, Block, [.. attachments.Distinct().Order(StringComparer.Ordinal)]);
+
+    /// <summary>The same nodes or API server, as the peers of an ingress rule.</summary>
+    public PeerSelector AsSource() => new($"{SourcePrefix}{_text}") { NodeLabels = NodeLabels, IsApiServer = IsApiServer, IsSource = true };
 
     /// <summary>The members that a pod in <see cref="Scope"/> contributes.</summary>
     public IEnumerable<PolicyPeer> PeersOf(PodInfo pod)

@@ -16,6 +16,15 @@ internal static partial class PeerSelectorText
 
     public static PeerSelector Parse(string text)
     {
+        if (!text.StartsWith(PeerSelector.SourcePrefix, StringComparison.Ordinal))
+            return ParseWithoutPrefix(text);
+        return ParseWithoutPrefix(text[PeerSelector.SourcePrefix.Length..]) is { SelectsHosts: true } hosts ? hosts.AsSource() : throw InvalidSelector(text);
+    }
+
+    private static PeerSelector ParseWithoutPrefix(string text)
+    {
+        if (text == $"{PeerSelector.ApiServer}")
+            return PeerSelector.ApiServer;
         if (text is ServiceSets.NonPodServices or ServiceSets.ServiceCidrs)
             return text == ServiceSets.NonPodServices ? PeerSelector.NonPodServices : PeerSelector.ServiceCidrs;
         if (ServiceSets.ServiceOf(text) is { } service)
@@ -46,7 +55,9 @@ internal static partial class PeerSelectorText
     {
         if (text.IndexOf('/', StringComparison.Ordinal) is var slash && slash < 0)
             return new PortName(text);
-        return PortRange.TryParse(text.AsSpan(slash + 1), null, out var protocol) && protocol.IsAll ? new PortName(text[..slash], protocol.Protocol) : null;
+        return PortRange.TryParse(text.AsSpan(slash + 1), null, out var protocol) && protocol is { IsAll: true, IsIcmp: false }
+            ? new PortName(text[..slash], protocol.Protocol)
+            : null;
     }
 
     private static IpBlock? ReadBlock(string cidr, string except)

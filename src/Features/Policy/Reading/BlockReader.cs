@@ -4,17 +4,29 @@ using Fabric.Messages;
 
 namespace Fabric.Policy;
 
-/// <summary>Parses CIDRs and IP blocks as the Kubernetes API interprets them.</summary>
-internal static class BlockReader
+/// <summary>Parses CIDRs and IP blocks of one policy, as the Kubernetes API interprets them.</summary>
+internal sealed class BlockReader
 {
+    /// <summary>Limits a policy's <c>except</c> entries, because each can split its block into as many CIDRs as their prefix lengths differ.</summary>
+    private const int MaxExceptions = 2000;
+
+    private int _exceptions;
+
     /// <summary>An ipBlock of a NetworkPolicy.</summary>
     /// <returns>Null if it is invalid. It then matches nothing, even if only an exception is invalid, because the addresses to exclude are unknown.</returns>
-    public static IpBlock? Read(ObjectField field)
+    public IpBlock? Read(ObjectField field)
     {
         if (!field.HasOnly("cidr", "except") || ReadCidr(field["cidr"]) is not { } cidr || field["except"].Items(int.MaxValue) is not { } items)
             return null;
         var exceptions = items.Select(item => ReadException(item, cidr)).ToImmutableArray();
-        return exceptions.All(e => e is not null) ? new IpBlock(cidr, exceptions.Select(e => e!.Value)) : null;
+        if (exceptions.Any(e => e is null))
+            return null;
+        var block = new IpBlock(cidr, exceptions.Select(e => e!.Value));
+        _exceptions += block.Except.Length;
+        if (_exceptions <= MaxExceptions)
+            return block;
+        field["except"].AddError($"a policy may have at most {MaxExceptions} exceptions: split the policy; this block matches nothing");
+        return null;
     }
 
     /// <remarks>

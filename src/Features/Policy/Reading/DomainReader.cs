@@ -17,19 +17,17 @@ internal sealed class DomainReader(ProblemList problems)
     private int _count;
 
     /// <summary>Reads <c>domainNames</c> of a ClusterNetworkPolicy.</summary>
-    public IEnumerable<string> Read(ObjectField list)
-    {
-        foreach (var item in list.Items(MaxNames) ?? [])
-        {
-            if (item.Text("a domain name") is not { } text)
-                continue;
+    public IEnumerable<string> Read(ObjectField list) => (list.Items(MaxNames) ?? []).Select(ReadName).OfType<string>();
 
-            var pattern = Normalize(text, out var problem);
-            if (problem is null)
-                yield return pattern;
-            else
-                item.AddError($"{problem}; it matches nothing");
-        }
+    /// <returns>Null if it is invalid.</returns>
+    public string? ReadName(ObjectField field)
+    {
+        if (field.Text("a domain name") is not { } text)
+            return null;
+        var pattern = Normalize(text, out var problem);
+        if (problem is not null)
+            field.AddError($"{problem}; it matches nothing");
+        return problem is null ? pattern : null;
     }
 
     /// <summary>Adds the rules of <see cref="PolicyReader.EgressDomains"/> to a NetworkPolicy: one for each name, with all its ports.</summary>

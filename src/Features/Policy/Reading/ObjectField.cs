@@ -65,6 +65,8 @@ internal sealed class ObjectField(string path, JsonElement value, ProblemList pr
 
     public bool IsObject => value.ValueKind == JsonValueKind.Object;
 
+    public bool IsEmptyObject => IsObject && !value.EnumerateObject().Any();
+
     public bool HasItems => value.ValueKind == JsonValueKind.Array && value.GetArrayLength() > 0;
 
     public bool IsText => value.ValueKind == JsonValueKind.String;

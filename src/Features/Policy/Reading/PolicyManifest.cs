@@ -8,14 +8,11 @@ namespace Fabric.Policy;
 /// <summary>Reads policy manifests that the API server has not validated yet.</summary>
 public static partial class PolicyManifest
 {
-    private static readonly ImmutableArray<ResourceKind> Kinds =
-        [NetworkPolicyObject.Resource, ClusterNetworkPolicyObject.Resource, MultiNetworkPolicyObject.Resource];
-
     /// <param name="ns">The namespace of a policy that specifies none.</param>
     /// <returns>Null if the object is not a policy. A policy's errors are in its <see cref="PolicyDefinition.Problems"/>.</returns>
     public static PolicyDefinition? Read(JsonElement o, string ns)
     {
-        if (o.ValueKind != JsonValueKind.Object || Kinds.FirstOrDefault(k => k.Kind == Text(o, "kind")) is not { } kind)
+        if (o.ValueKind != JsonValueKind.Object || PolicyKinds.Named(Text(o, "kind")) is not { } kind)
             return null;
         var problems = new ProblemList();
         if (Text(o, "apiVersion") is var version && version != kind.ApiVersion)
@@ -28,6 +25,8 @@ public static partial class PolicyManifest
             problems.Add(new PolicyProblem("spec", "", "it must contain the policy's selector and rules"));
         var policy = kind == NetworkPolicyObject.Resource ? PolicyReader.Read(new NetworkPolicyObject(metadata, spec))
             : kind == ClusterNetworkPolicyObject.Resource ? PolicyReader.Read(new ClusterNetworkPolicyObject(metadata, spec))
+            : kind == TrafficPolicyObject.Resource ? PolicyReader.Read(new TrafficPolicyObject(metadata, spec))
+            : kind == ClusterTrafficPolicyObject.Resource ? PolicyReader.Read(new ClusterTrafficPolicyObject(metadata, spec))
             : PolicyReader.Read(new MultiNetworkPolicyObject(metadata, spec));
         return policy with { Problems = [.. problems.ToImmutable(), .. policy.Problems] };
     }
@@ -62,5 +61,5 @@ public static partial class PolicyManifest
     private static string Text(JsonElement o, string name) => Field(o, name) is { ValueKind: JsonValueKind.String } text ? text.GetString()! : "";
 
     [GeneratedRegex(@"\A[a-z0-9]([a-z0-9.-]{0,251}[a-z0-9])?\z")]
-    private static partial Regex NamePattern();
+    internal static partial Regex NamePattern();
 }

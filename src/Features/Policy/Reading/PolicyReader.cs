@@ -11,7 +11,7 @@ public static partial class PolicyReader
     public const string PolicyFor = "k8s.v1.cni.cncf.io/policy-for";
 
     /// <summary>
-    /// The annotation that turns on drop logging for a Namespace's isolated pods, or for a ClusterNetworkPolicy's Deny rules: <c>true</c> or <c>false</c>.
+    /// The annotation that turns on drop logging for a Namespace's isolated pods, or for a policy's Deny rules: <c>true</c> or <c>false</c>.
     /// </summary>
     public const string LogDrops = "fabric.cni.dev/log-drops";
 
@@ -31,14 +31,14 @@ public static partial class PolicyReader
         return ApplyAnnotations(policy, o.Metadata, problems);
     }
 
-    public static PolicyDefinition Read(ClusterNetworkPolicyObject o)
-    {
-        var problems = new ProblemList();
-        var policy = ClusterPolicyReader.Read(Ref(ClusterNetworkPolicyObject.Resource, o), o.Spec, problems);
-        if (LogsDrops(o.Metadata) is var (logsDrops, problem) && problem is not null)
-            problems.Add(problem);
-        return ApplyAnnotations(policy with { LogsDrops = logsDrops }, o.Metadata, problems);
-    }
+    public static PolicyDefinition Read(ClusterNetworkPolicyObject o) =>
+        ReadWithDenyRules(o.Metadata, problems => ClusterPolicyReader.Read(Ref(ClusterNetworkPolicyObject.Resource, o), o.Spec, problems));
+
+    public static PolicyDefinition Read(TrafficPolicyObject o) =>
+        ReadWithDenyRules(o.Metadata, problems => TrafficPolicyReader.Read(Ref(TrafficPolicyObject.Resource, o), o.Spec, problems));
+
+    public static PolicyDefinition Read(ClusterTrafficPolicyObject o) =>
+        ReadWithDenyRules(o.Metadata, problems => TrafficPolicyReader.Read(Ref(ClusterTrafficPolicyObject.Resource, o), o.Spec, problems));
 
     /// <summary>The value of an object's <see cref="LogDrops"/> annotation, and its error, if any.</summary>
     public static (bool LogsDrops, PolicyProblem? Problem) LogsDrops(ObjectMeta metadata) => ReadFlag(metadata, LogDrops, "dropped packets are not logged");
@@ -54,6 +54,15 @@ public static partial class PolicyReader
         return ApplyAnnotations(NamespacedPolicyReader.Read(policy, o.Spec, problems) with { Attachments = attachments }, o.Metadata, problems);
     }
 
+    private static PolicyDefinition ReadWithDenyRules(ObjectMeta metadata, Func<ProblemList, PolicyDefinition> readSpec)
+    {
+        var problems = new ProblemList();
+        var policy = readSpec(problems);
+        if (LogsDrops(metadata) is var (logsDrops, problem) && problem is not null)
+            problems.Add(problem);
+        return ApplyAnnotations(policy with { LogsDrops = logsDrops }, metadata, problems);
+    }
+
     private static PolicyDefinition ApplyAnnotations(PolicyDefinition policy, ObjectMeta metadata, ProblemList problems)
     {
         var (isAudited, problem) = IsAudited(metadata);
@@ -62,7 +71,7 @@ public static partial class PolicyReader
         if (policy.Ref.Kind != NetworkPolicyObject.Resource.Kind && metadata.Annotations?.ContainsKey(EgressDomains) == true)
         {
             problems.Add(new PolicyProblem($"metadata.annotations[{EgressDomains}]", "set",
-                "only a NetworkPolicy supports this annotation (in a ClusterNetworkPolicy, use domainNames); it has no effect"));
+                "only a NetworkPolicy supports this annotation (in a ClusterNetworkPolicy, use domainNames; in a TrafficPolicy, domain); it has no effect"));
         }
         return policy with { IsAudited = isAudited, Problems = problems.ToImmutable() };
     }

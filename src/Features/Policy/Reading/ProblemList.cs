@@ -10,6 +10,8 @@ internal sealed class ProblemList
     private readonly List<PolicyProblem> _problems = [];
     private int _omitted;
 
+    public int Count => _problems.Count + _omitted;
+
     public void Add(PolicyProblem problem)
     {
         if (_problems.Count < MaxProblems)

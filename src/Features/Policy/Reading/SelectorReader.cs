@@ -36,6 +36,41 @@ internal static partial class SelectorReader
         return isReadable && requirements.All(r => r is not null) ? new LabelSelector(requirements!) : null;
     }
 
+    /// <summary>Reads the fields <c>podSelector</c>, <c>namespaceSelector</c> and <c>serviceAccounts</c> of an object.</summary>
+    /// <param name="ns">The namespace without a <c>namespaceSelector</c>; null for all.</param>
+    /// <returns>Null if a field is invalid.</returns>
+    public static PodScope? ReadScope(ObjectField parent, string? ns)
+    {
+        var (pods, namespaces) = (Read(parent["podSelector"]), Read(parent["namespaceSelector"]));
+        if (ReadServiceAccounts(parent["serviceAccounts"]) is not { } accounts || pods is null || namespaces is null)
+            return null;
+        pods = accounts.IsAll ? pods : new LabelSelector([.. pods.Requirements, .. accounts.Requirements]);
+        return ns is not null && parent["namespaceSelector"].IsMissing ? PodScope.InNamespace(ns, pods) : PodScope.InNamespaces(namespaces, pods);
+    }
+
+    private static LabelSelector? ReadServiceAccounts(ObjectField list)
+    {
+        if (list.IsMissing)
+            return LabelSelector.All;
+        if (list.Items(MaxValues) is not { } items)
+            return null;
+        if (items.IsEmpty)
+            list.AddError("must have at least one name; leave it out for all service accounts");
+        var names = items.Select(ReadServiceAccount).ToImmutableArray();
+        return names.IsEmpty || names.Contains(null) ? null : new([new LabelRequirement(PodInfo.ServiceAccountKey, LabelOperator.In, names!)]);
+    }
+
+    private static string? ReadServiceAccount(ObjectField field)
+    {
+        const string expected = "a service account's name: lower-case letters, digits, '-' and '.'";
+        if (field.Text(expected) is not { } name)
+            return null;
+        if (PolicyManifest.NamePattern().IsMatch(name))
+            return name;
+        field.AddError($"must be {expected}");
+        return null;
+    }
+
     private static LabelRequirement? ReadLabel(string key, ObjectField value) =>
         ValidateKey(value, key) && ReadValue(value) is { } text ? new LabelRequirement(key, LabelOperator.In, [text]) : null;
 

@@ -54,7 +54,7 @@ public sealed class NodePolicies
 
     /// <summary>Sets a namespace's labels. Until they are known, its only label is its name.</summary>
     /// <param name="logsDrops">Whether to log the dropped packets of its isolated pods.</param>
-    /// <param name="isAudited">Whether its own policies are in audit mode. That never extends to ClusterNetworkPolicies.</param>
+    /// <param name="isAudited">Whether its own policies are in audit mode. That never extends to cluster-wide policies.</param>
     public void SetNamespace(string name, ImmutableSortedDictionary<string, string> labels, bool logsDrops = false, bool isAudited = false)
     {
         var (old, @new) = (LabelsOf(name), NamespaceLabels.Of(name, labels));
@@ -113,7 +113,8 @@ public sealed class NodePolicies
     }
 
     /// <summary>The cluster's nodes, which rules name by their own addresses.</summary>
-    public void SetNodes(ImmutableArray<PeerNode> nodes) => _rules.Sets.SetNodes(nodes);
+    /// <param name="podNetwork">All addresses that pods may have. Without it, the peer <c>outside</c> matches nothing.</param>
+    public void SetNodes(ImmutableArray<PeerNode> nodes, params ImmutableArray<Cidr> podNetwork) => _rules.Sets.SetNodes(nodes, podNetwork);
 
     /// <summary>Whether any policy can select pods, here or elsewhere.</summary>
     public bool HasPolicies => _policies.Values.Any(p => p.Definition.Subject is not null);

@@ -18,7 +18,7 @@ internal sealed class NodeRule(
     /// <summary>Unique among a node's rules.</summary>
     public RuleKey Key { get; } = RuleKey.Of(content);
 
-    /// <summary>The sets in <see cref="PolicyRule.Peers"/> whose members depend on pods and nodes.</summary>
+    /// <summary>The sets in <see cref="PolicyRule.UsedSets"/> whose members depend on pods and nodes.</summary>
     public ImmutableArray<PeerSelector> Selectors => selectors;
 
     /// <summary>The sets in <see cref="PolicyRule.Peers"/> that are fixed IP blocks, apart from adjustments for nodes.</summary>

@@ -70,8 +70,10 @@ internal sealed class PodRules(string ns, string name, NetworkName? network)
         };
 
         // The allow rules of an audited policy still apply, or audit mode would cut the connections that only this policy permits.
-        bool IsEnforced(PolicyRule rule) => !audited.Contains(rule.Policy) || (rule.Tier == PolicyTier.NetworkPolicy
-            ? rule.Direction == PolicyDirection.Ingress ? isIngressIsolated : isEgressIsolated
-            : rule.Action == PolicyAction.Accept);
+        bool IsEnforced(PolicyRule rule) => !audited.Contains(rule.Policy) || rule.Action == PolicyAction.Accept && !IsOnlyForAuditedIsolation(rule);
+
+        bool IsOnlyForAuditedIsolation(PolicyRule rule) => rule.Direction == PolicyDirection.Ingress
+            ? !isIngressIsolated && _ingress.Contains(rule.Policy)
+            : !isEgressIsolated && _egress.Contains(rule.Policy);
     }
 }

@@ -57,6 +57,9 @@ public sealed record RulePeers(ImmutableArray<PeerSelector> Selectors, Immutable
 {
     /// <summary>The domain names of an egress Accept rule; see <see cref="DomainPattern"/>.</summary>
     public ImmutableArray<string> Domains { get; init; } = [];
+
+    /// <summary>Blocks of which only the addresses outside the cluster match; see <see cref="OutsideSets"/>.</summary>
+    public ImmutableArray<IpBlock> Outside { get; init; } = [];
 }
 
 /// <summary>The destination ports of a rule, any of which may match.</summary>

@@ -24,13 +24,28 @@ internal sealed class RuleBlock : IEquatable<RuleBlock>
         Name = _hasGateways ? $"to {block}" : _hasNodes ? $"{block}" : $"{block} on {string.Join(',', attachments)}";
     }
 
+    private RuleBlock(IpBlock block, PolicyDirection direction)
+    {
+        (_block, IsOutside, Name) = (block, true, OutsideSets.NameOf(block, direction));
+        // A client that a node masquerades comes from the node's gateway address. Its own address is unknown, so only a block with all addresses has it.
+        _hasGateways = direction == PolicyDirection.Ingress && block is { Cidr.PrefixLength: 0, Except.IsEmpty: true };
+    }
+
+    /// <summary>Whether it is one of the <see cref="OutsideSets"/>.</summary>
+    public bool IsOutside { get; }
+
     /// <summary>
     /// The human-readable name of its address set in the journal: <c>10.0.0.0/8</c>, <c>to 10.0.0.0/8 except 10.1.0.0/16</c>, <c>10.0.0.0/8 on shop/lan</c>.
     /// </summary>
     public string Name { get; }
 
-    public ImmutableSortedSet<PolicyPeer> ResolvePeers(ImmutableArray<PeerNode> nodes)
+    public static RuleBlock Outside(IpBlock block, PolicyDirection direction) => new(block, direction);
+
+    /// <param name="podNetwork">All addresses that pods may have.</param>
+    public ImmutableSortedSet<PolicyPeer> ResolvePeers(ImmutableArray<PeerNode> nodes, ImmutableArray<Cidr> podNetwork)
     {
+        if (IsOutside)
+            return ResolveOutside(nodes, podNetwork);
         if (!_hasNodes)
             return _block.Peers;
         var (added, excluded) = (new List<Cidr>(), new List<Cidr>());
@@ -51,6 +66,15 @@ internal sealed class RuleBlock : IEquatable<RuleBlock>
     public override bool Equals(object? obj) => Equals(obj as RuleBlock);
 
     public override int GetHashCode() => Name.GetHashCode(StringComparison.Ordinal);
+
+    private ImmutableSortedSet<PolicyPeer> ResolveOutside(ImmutableArray<PeerNode> nodes, ImmutableArray<Cidr> podNetwork)
+    {
+        if (podNetwork.Any(pods => pods.Contains(_block.Cidr)))
+            return [];
+        var peers = new IpBlock(_block.Cidr, _block.Except.Concat(podNetwork.Where(pods => _block.Cidr.Contains(pods)))).Peers;
+        var gateways = _hasGateways ? nodes.SelectMany(node => node.Gateways).Where(_block.Contains) : [];
+        return peers.Union(gateways.Select(gateway => new PolicyPeer(new Cidr(gateway, gateway.Width))));
+    }
 
     private bool CoversNode(PeerNode node, IpAddress address)
     {

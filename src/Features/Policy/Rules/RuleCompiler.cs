@@ -16,7 +16,8 @@ internal static class RuleCompiler
     {
         foreach (var rule in policy.Rules)
         {
-            var content = new PolicyRule(0, policy.Ref, rule.Part, rule.Direction, policy.Tier, 0, rule.Action, network, null, rule.Ports?.Numbers)
+            var order = (policy.Tier, rule.Action) is (PolicyTier.NetworkPolicy, PolicyAction.Deny) ? -1 : 0;
+            var content = new PolicyRule(0, policy.Ref, rule.Part, rule.Direction, policy.Tier, order, rule.Action, network, null, rule.Ports?.Numbers)
             {
                 LogsDrops = policy.LogsDrops && rule.Action == PolicyAction.Deny,
             };
@@ -50,8 +51,13 @@ internal static class RuleCompiler
             return new NodeRule(content, index, [], [], portNames);
         ImmutableArray<PeerSelector> sets =
             [.. peers.Selectors.Select(s => attachments.IsEmpty || !s.Attachments.IsEmpty ? s : s.WithAttachments(attachments)).Distinct()];
-        ImmutableArray<RuleBlock> blocks = [.. peers.Blocks.Select(b => new RuleBlock(b, content, attachments)).Distinct()];
+        ImmutableArray<RuleBlock> blocks =
+        [
+            .. peers.Blocks.Select(b => new RuleBlock(b, content, attachments)).Distinct(),
+            .. peers.Outside.Select(b => RuleBlock.Outside(b, content.Direction)).Distinct(),
+        ];
         ImmutableArray<string> names = [.. sets.Select(s => s.ToString()).Concat(blocks.Select(b => b.Name)).Order(StringComparer.Ordinal)];
-        return names.IsEmpty ? null : new NodeRule(content with { Peers = names }, index, sets, blocks, portNames);
+        var followed = peers.Outside.IsEmpty ? sets : sets.Add(PeerSelector.Parse(OutsideSets.Nodes));
+        return names.IsEmpty ? null : new NodeRule(content with { Peers = names }, index, followed, blocks, portNames);
     }
 }

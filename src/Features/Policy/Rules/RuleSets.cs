@@ -9,6 +9,7 @@ internal sealed class RuleSets
     private readonly Dictionary<string, RuleSet> _sets = new(StringComparer.Ordinal);
     private ImmutableSortedDictionary<string, ImmutableSortedSet<PolicyPeer>>? _syncedState;
     private ImmutableArray<PeerNode> _nodes = [];
+    private ImmutableArray<Cidr> _podNetwork = [];
 
     /// <summary>The sets whose members depend on pods and nodes.</summary>
     public ImmutableSortedSet<PeerSelector> FollowedSelectors { get; private set; } = [];
@@ -46,20 +47,23 @@ internal sealed class RuleSets
     {
         if (!_sets.TryGetValue(selector.ToString(), out var set) || ReferenceEquals(set.Received, members))
             return;
+        var isFirst = set.Received is null;
         set.Received = members;
         ComputeMembers(set);
+        if (isFirst && selector.ToString() == OutsideSets.Nodes)
+            SetNodes(_nodes, _podNetwork);
     }
 
     /// <summary>Updates the cluster's nodes. A set that matches a node may also need its addresses on the pod network, such as its gateway.</summary>
-    public void SetNodes(ImmutableArray<PeerNode> nodes)
+    public void SetNodes(ImmutableArray<PeerNode> nodes, ImmutableArray<Cidr> podNetwork)
     {
-        _nodes = nodes;
-        foreach (var set in _sets.Values.Where(set => set.Block is not null || set is { Selector.NodeLabels: not null, Received: not null }))
+        (_nodes, _podNetwork) = (nodes, podNetwork);
+        foreach (var set in _sets.Values.Where(set => set.Block is not null || set is { Selector.SelectsHosts: true, Received: not null }))
             ComputeMembers(set);
     }
 
     public IEnumerable<PeerSelector> PendingSelectors =>
-        _sets.Values.Where(set => set is { Members: null, RefCount: > 0 }).Select(set => set.Selector!).Order();
+        _sets.Values.Where(set => set is { Selector: not null, Members: null, RefCount: > 0 }).Select(set => set.Selector!).Order();
 
     /// <summary>The changes that bring the journal's sets up to date. Sets whose members have not arrived yet stay as they are.</summary>
     public (ImmutableArray<PeerSetChanged> Changed, ImmutableArray<string> Removed) ChangeFrom(
@@ -102,13 +106,19 @@ internal sealed class RuleSets
 
     private void ComputeMembers(RuleSet set)
     {
-        set.Members = set.Block?.ResolvePeers(_nodes) ?? (set.Selector!.NodeLabels is null ? set.Received : WithNodes(set.Received!));
+        // Until the pod network and the nodes are known, their addresses would count as outside.
+        if (set.Block is { IsOutside: true } && (_podNetwork.IsEmpty || _sets.GetValueOrDefault(OutsideSets.Nodes)?.Received is null))
+            return;
+        set.Members = set.Block?.ResolvePeers(_nodes, _podNetwork) ?? (set.Selector!.SelectsHosts ? WithNodes(set.Received!, set.Selector) : set.Received);
         (set.SyncedMembers, _syncedState) = (null, null);
     }
 
-    /// <summary>The same nodes, plus the additional addresses at which pods reach them.</summary>
-    private ImmutableSortedSet<PolicyPeer> WithNodes(ImmutableSortedSet<PolicyPeer> named) => named.Union(
-        _nodes.Where(node => node.Addresses.Any(a => named.Contains(PeerAt(a)))).SelectMany(node => node.SourceAddresses.Concat(node.Gateways)).Select(PeerAt));
+    /// <summary>The same hosts, plus the additional addresses from which nodes among them reach pods, or at which pods reach them.</summary>
+    private ImmutableSortedSet<PolicyPeer> WithNodes(ImmutableSortedSet<PolicyPeer> named, PeerSelector selector) => named.Union(
+        from node in _nodes
+        where node.Addresses.Any(address => named.Contains(PeerAt(address)))
+        from address in node.SourceAddresses.Concat(selector.IsSource ? node.Addresses.Concat(node.LocalAddresses) : node.Gateways)
+        select PeerAt(address));
 
     private static PolicyPeer PeerAt(IpAddress address) => new(new Cidr(address, address.Width));
 

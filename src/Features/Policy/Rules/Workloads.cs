@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.RegularExpressions;
+using Fabric.Kubernetes.Pods;
 
 namespace Fabric.Policy;
 
@@ -45,7 +46,8 @@ public static partial class Workloads
     /// <returns><c>KEY=VALUE,…</c>; null if the pod has no stable label.</returns>
     public static string? SelectorOf(IReadOnlyDictionary<string, string> labels)
     {
-        var stable = labels.Where(label => !IsPerRunLabel(label.Key, label.Value)).Select(label => label.Key).ToList();
+        var stable = labels.Where(label => label.Key != PodInfo.ServiceAccountKey && !IsPerRunLabel(label.Key, label.Value))
+            .Select(label => label.Key).ToList();
         var keys = s_identityLabels.FirstOrDefault(set => stable.Contains(set[0]))?.Where(stable.Contains)
             ?? stable.Where(key => !s_volatileLabels.Contains(key));
         return string.Join(',', keys.Order(StringComparer.Ordinal).Select(key => $"{key}={labels[key]}")) is { Length: > 0 } selector ? selector : null;

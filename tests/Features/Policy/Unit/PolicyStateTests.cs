@@ -48,7 +48,7 @@ public sealed class PolicyStateTests
     public void Ports_are_read_as_they_are_written(string text) => Assert.Equal(text, PortRange.Parse(text).ToString());
 
     [Theory]
-    [InlineData("icmp/1")]
+    [InlineData("gre/1")]
     [InlineData("tcp/")]
     [InlineData("tcp/9-8")]
     [InlineData("tcp/65536")]

@@ -11,6 +11,7 @@ internal sealed class TestCluster
 {
     private readonly SortedDictionary<string, PodInfo> _pods = new(StringComparer.Ordinal);
     private readonly List<PeerNode> _nodes = [];
+    private ImmutableArray<Cidr> _podNetwork = [];
     private long _sequenceNr;
 
     public NodePolicies Policies { get; } = new();
@@ -30,6 +31,11 @@ internal sealed class TestCluster
 
     public static PolicyDefinition MultiPolicy(string name, string attachments, string spec) => PolicyReader.Read(
         new MultiNetworkPolicyObject(Meta(name) with { Annotations = Labels($"{PolicyReader.PolicyFor}={attachments.Replace(',', ';')}") }, Json(spec)));
+
+    /// <param name="name"><c>namespace/name</c> for a TrafficPolicy, or only a name for a ClusterTrafficPolicy.</param>
+    public static PolicyDefinition TrafficPolicy(string name, string spec) => name.Contains('/', StringComparison.Ordinal)
+        ? PolicyReader.Read(new TrafficPolicyObject(Meta(name), Json(spec)))
+        : PolicyReader.Read(new ClusterTrafficPolicyObject(new ObjectMeta(name), Json(spec)));
 
     /// <param name="labels"><c>a=x,b=y</c>; a semicolon in a value is a comma.</param>
     public static ImmutableSortedDictionary<string, string> Labels(string labels) => labels.Split(',', StringSplitOptions.RemoveEmptyEntries)
@@ -77,9 +83,27 @@ internal sealed class TestCluster
         var podCidrs = blocks.Split(',').Select(b => Cidr.Parse(b)).ToArray();
         _nodes.Add(new PeerNode(
             [.. addresses.Split(',').Select(a => IpAddress.Parse(a))], [.. podCidrs.Select(c => c.At(2))], [.. podCidrs.Select(c => c.At(1))]));
-        Policies.SetNodes([.. _nodes]);
+        Policies.SetNodes([.. _nodes], _podNetwork);
         return this;
     }
+
+    /// <summary>Sets the ranges of all pods, which the peer <c>outside</c> needs.</summary>
+    public TestCluster PodNetwork(params string[] cidrs)
+    {
+        _podNetwork = [.. cidrs.Select(cidr => Cidr.Parse(cidr))];
+        Policies.SetNodes([.. _nodes], _podNetwork);
+        return this;
+    }
+
+    public TestCluster ApiServer(params string[] addresses)
+    {
+        Peers.SetEndpoints(ApiServerService.Namespace, ApiServerService.Name,
+            new SliceEndpoints(ApiServerService.Name, [.. addresses.Select(a => IpAddress.Parse(a))], [new NamedPort("https", PortRange.Parse("tcp/6443"))]));
+        return this;
+    }
+
+    /// <summary>Sets the service account of a pod that was added before.</summary>
+    public TestCluster ServiceAccount(string pod, string name) => Pod(_pods[pod] with { Labels = _pods[pod].Labels.SetItem(PodInfo.ServiceAccountKey, name) });
 
     public TestCluster Policy(PolicyDefinition policy)
     {
@@ -110,7 +134,7 @@ internal sealed class TestCluster
     /// <summary>Whether a connection may begin.</summary>
     /// <param name="from">A pod, or an address outside the cluster.</param>
     /// <param name="to">As <paramref name="from"/>.</param>
-    /// <param name="port">The protocol and the destination's port.</param>
+    /// <param name="port">The protocol and the destination's port, or the ICMP type: <c>tcp/80</c>, <c>icmp/8</c>.</param>
     public bool Allows(string from, string to, string port, NetworkName? network = null)
     {
         Settle();
@@ -143,8 +167,10 @@ internal sealed class TestCluster
         var admin = matching.Find(r => r.Tier == PolicyTier.Admin);
         if (admin is { Action: not PolicyAction.Pass })
             return admin.Action == PolicyAction.Accept;
+        if (matching.FindAll(r => r.Tier == PolicyTier.NetworkPolicy) is [_, ..] rules)
+            return rules.TrueForAll(r => r.Action == PolicyAction.Accept);
         if (direction == PolicyDirection.Ingress ? pod.IsIngressIsolated : pod.IsEgressIsolated)
-            return matching.Exists(r => r.Tier == PolicyTier.NetworkPolicy);
+            return false;
         return matching.Find(r => r.Tier == PolicyTier.Baseline) is not { Action: PolicyAction.Deny };
     }
 
@@ -154,6 +180,8 @@ internal sealed class TestCluster
         if (rule.HasNamedPorts ? isIngress && ownPort != port : rule.Ports is { } ports && !ports.Any(p => p.Contains(port.Protocol, port.First)))
             return false;
         return rule.Peers is not { } sets
-            || sets.SelectMany(set => State.Sets[set]).Any(peer => peer.Block.Contains(other) && (peer.Port is null || peer.Port == port));
+            || sets.Any(set => Has(set) && !(OutsideSets.IsOutside(set) && Has(OutsideSets.Nodes)));
+
+        bool Has(string set) => State.Sets[set].Any(peer => peer.Block.Contains(other) && (peer.Port is null || peer.Port == port));
     }
 }

@@ -88,7 +88,7 @@ internal sealed class BatchCauses
                 AddPod(key, before.Pods[key], null);
             foreach (var rule in rules.Concat(change.Rules.Select(rule => before.Rules.GetValueOrDefault(rule.Id)).OfType<PolicyRule>()))
             {
-                foreach (var set in rule.Peers ?? [])
+                foreach (var set in rule.UsedSets)
                     _bySet.TryAdd(set, _byRule[rule.Id]);
             }
         }

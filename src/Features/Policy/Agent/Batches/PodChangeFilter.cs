@@ -19,7 +19,7 @@ internal sealed class PodChangeFilter(PoliciesChanged change, PolicyState state)
     public Func<string, bool> UsesSet(PodRef pod)
     {
         var rules = RulesOf(pod).ToList();
-        var sets = rules.SelectMany(rule => rule.Peers ?? []).ToHashSet(StringComparer.Ordinal);
+        var sets = rules.SelectMany(rule => rule.UsedSets).ToHashSet(StringComparer.Ordinal);
         var usesServices = EntriesOf(pod).Any(entry => entry.IsEgressIsolated) || rules.Exists(rule => rule.Direction == PolicyDirection.Egress);
         return set => sets.Contains(set) || usesServices && ServiceSets.IsServiceSet(set);
     }

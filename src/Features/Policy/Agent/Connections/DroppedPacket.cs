@@ -23,8 +23,8 @@ public readonly record struct DroppedPacket(
     {
         PolicyDirection? direction = (PipelineTable)packet.Table switch
         {
-            PipelineTable.EgressAdmin or PipelineTable.EgressDefault => PolicyDirection.Egress,
-            PipelineTable.IngressAdmin or PipelineTable.IngressDefault => PolicyDirection.Ingress,
+            PipelineTable.EgressAdmin or PipelineTable.EgressPolicy or PipelineTable.EgressDefault => PolicyDirection.Egress,
+            PipelineTable.IngressAdmin or PipelineTable.IngressPolicy or PipelineTable.IngressDefault => PolicyDirection.Ingress,
             _ => null,
         };
         if (direction is null)
@@ -43,7 +43,10 @@ public readonly record struct DroppedPacket(
             ? (IpAddress.V4((uint)Value(OxmField.CtNwSrc)), IpAddress.V4((uint)Value(OxmField.CtNwDst)))
             : (IpAddress.V6(Value(OxmField.CtIpv6Src)), IpAddress.V6(Value(OxmField.CtIpv6Dst)));
         var protocol = (byte)Value(OxmField.CtNwProto);
-        return (new ConnectionTuple(source, destination, protocol, Port(OxmField.CtTpDst)), Port(OxmField.CtTpSrc));
+        var connection = new ConnectionTuple(source, destination, protocol, Port(OxmField.CtTpDst));
+        // A later fragment has no type, and no request has type 0.
+        var hasType = connection.IsIcmp && Value(OxmField.CtTpSrc) != 0;
+        return (hasType ? connection.WithPortOrType((ushort)Value(OxmField.CtTpSrc)) : connection, Port(OxmField.CtTpSrc));
 
         UInt128 Value(OxmField field) => packet.Metadata.Find(field)?.Value ?? 0;
 

@@ -45,9 +45,10 @@ internal static class PolicyFlows
 
     /// <summary>The port clauses for later fragments, which only the userspace datapath needs.</summary>
     internal static IEnumerable<PolicyFlowPart> ForLaterFragments(PolicyRule rule, RulePosition position) =>
-        from ports in (rule.Ports ?? []).Where(p => AllowsLaterFragments(rule, p)).Take(1)
+        from ports in (rule.Ports ?? []).Where(p => AllowsLaterFragments(rule, p)).DistinctBy(p => p.Protocol)
         from v6 in (bool[])[false, true]
-        select Clause(PolicyOwner.Of(ports), rule, position, PolicyMatches.LaterFragments(v6), rule.Peers is null ? 2 : 3);
+        where !ports.IsIcmp || v6 == (ports.Protocol == PortRange.Icmpv6)
+        select Clause(PolicyOwner.Of(ports), rule, position, PolicyMatches.LaterFragments(v6, ports.Protocol), rule.Peers is null ? 2 : 3);
 
     /// <summary>The peer clause for existing connections that a domain name rule has allowed. The clauses for new ones come from DNS answers.</summary>
     internal static PolicyFlowPart DomainClause(PolicyRule rule, RulePosition position) =>
@@ -71,9 +72,13 @@ internal static class PolicyFlows
         direction == PolicyDirection.Egress ? PolicyLayout.EgressRound : PolicyLayout.IngressRound;
 
     /// <summary>The peer clauses for one member of the rule's address sets.</summary>
-    internal static IEnumerable<PolicyFlowPart> ForPeer(PolicyRule rule, RulePosition position, PolicyPeer peer, bool isUserspace) =>
-        ToNamedPort(PolicyMatches.Peer(rule.Direction, peer.Block), rule, peer.Port, isUserspace)
-            .Select(match => Clause(PolicyOwner.Of(peer.Block), rule, position, match, 2));
+    internal static IEnumerable<PolicyFlowPart> ForPeer(PolicyRule rule, RulePosition position, string set, PolicyPeer peer, bool isUserspace)
+    {
+        var addresses = PolicyMatches.Peer(rule.Direction, peer.Block);
+        if (OutsideSets.IsOutside(set))
+            addresses = addresses.Reg(NodeMarks.BitOf(rule.Direction), 0);
+        return ToNamedPort(addresses, rule, peer.Port, isUserspace).Select(match => Clause(PolicyOwner.Of(peer.Block), rule, position, match, 2));
+    }
 
     /// <summary>The flows for one address of a pod that policies select.</summary>
     /// <param name="positionOf">Looks up a rule of the pod; null if the node does not know it.</param>
@@ -98,14 +103,19 @@ internal static class PolicyFlows
             foreach (var match in ToNamedPort(rule.Direction == PolicyDirection.Egress ? from : to, rule, applied.Port, isUserspace))
             {
                 yield return position.Clauses == 1
-                    ? new PolicyFlowPart(owner, Key(position.Table, applied.Port is not null && rule.Tier == PolicyTier.NetworkPolicy
-                        ? PolicyPriority.Rules.AnyPeerOnPort : position.Priority, match), rule.Id, position.Verdict)
+                    ? new PolicyFlowPart(owner, Key(position.Table, PriorityOf(rule, position, applied), match), rule.Id, position.Verdict)
                     : Clause(owner, rule, position, match, 1);
             }
         }
         if (pod.IsEgressIsolated && pod.Network is null)
             yield return ToNodeClause(owner, from, isClosed: false, clause: 1);
     }
+
+    /// <summary>The priority of a rule for all peers, which has no conjunction.</summary>
+    private static ushort PriorityOf(PolicyRule rule, RulePosition position, AppliedRule applied) =>
+        applied.Port is not null && rule is { Tier: PolicyTier.NetworkPolicy, Action: PolicyAction.Accept }
+            ? PolicyPriority.Rules.AnyPeerOnPort
+            : position.Priority;
 
     /// <summary>The directions in which policies may drop a pod's connections, because the pod is isolated or a rule denies them.</summary>
     internal static PolicyDirection[] FilteredDirections(PodPolicies pod, Func<uint, PolicyRule?> ruleOf) => pod.AwaitsPolicies ? [] :
@@ -196,14 +206,14 @@ internal static class PolicyFlows
 
     /// <summary>
     /// The userspace datapath matches each fragment separately, and only the first has ports. The later ones may pass any rule that allows a UDP
-    /// port, because their receiver can't use them without the first.
+    /// port or an ICMP type, because their receiver can't use them without the first.
     /// </summary>
     private static bool AllowsLaterFragments(PolicyRule rule, PortRange? ports) =>
-        rule.Action == PolicyAction.Accept && ports is { Protocol: PortRange.Udp, IsAll: false };
+        rule.Action == PolicyAction.Accept && ports is { Protocol: PortRange.Udp or PortRange.Icmp or PortRange.Icmpv6, IsAll: false };
 
     /// <summary>Restricts a match on a pod to the port number that the rule's named port has in that pod. A null port leaves the match as it is.</summary>
     private static IEnumerable<Match> ToNamedPort(Match pod, PolicyRule rule, PortRange? port, bool isUserspace) =>
-        isUserspace && AllowsLaterFragments(rule, port) ? pod.ToPorts(port).Append(pod.LaterFragments()) : pod.ToPorts(port);
+        isUserspace && AllowsLaterFragments(rule, port) ? pod.ToPorts(port).Append(pod.LaterFragments(PortRange.Udp)) : pod.ToPorts(port);
 
     private static PolicyFlowPart ToNodeClause(PersistenceId owner, Match match, bool isClosed, int clause)
     {

@@ -21,13 +21,13 @@ internal static class PolicyMatches
     internal static Match Peer(PolicyDirection direction, Cidr block) => direction == PolicyDirection.Egress ? CtDestination(block) : CtSource(block);
 
     /// <summary>Matches only on destination ports, in both address families.</summary>
-    internal static IEnumerable<Match> Ports(PortRange ports) => Tracked.ToPorts(ports);
+    internal static IEnumerable<Match> Ports(PortRange ports) => ports is { IsIcmp: true, IsAll: false } ? IcmpTypes(ports) : Tracked.ToPorts(ports);
 
-    /// <summary>The fragments of UDP datagrams, except the first.</summary>
-    internal static Match LaterFragments(bool v6) => (v6 ? Tracked.Ipv6() : Tracked.Ip()).LaterFragments();
+    /// <summary>The fragments of a protocol's packets, except the first.</summary>
+    internal static Match LaterFragments(bool v6, byte protocol) => (v6 ? Tracked.Ipv6() : Tracked.Ip()).LaterFragments(protocol);
 
-    /// <summary>Restricts a match, which must name an address family, to the UDP fragments after the first.</summary>
-    internal static Match LaterFragments(this Match match) => match.CtNwProto(PortRange.Udp).IpFrag(IpFragment.Later);
+    /// <summary>Restricts a match, which must name an address family, to a protocol's fragments after the first.</summary>
+    internal static Match LaterFragments(this Match match, byte protocol) => match.CtNwProto(protocol).IpFrag(IpFragment.Later);
 
     /// <summary>The match with destination ports; one match for each aligned part of the range.</summary>
     internal static IEnumerable<Match> ToPorts(this Match match, PortRange? ports)
@@ -36,6 +36,15 @@ internal static class PolicyMatches
             return [match];
         match = match.CtNwProto(range.Protocol);
         return range.IsAll ? [match] : SplitIntoMasks(range.First, range.Last).Select(part => match.CtTpDst(part.Value, part.Mask));
+    }
+
+    /// <summary>Conntrack stores the type of a connection's request as its source port.</summary>
+    private static IEnumerable<Match> IcmpTypes(PortRange types)
+    {
+        var icmp = (types.Protocol == PortRange.Icmpv6 ? Tracked.Ipv6() : Tracked.Ip()).CtNwProto(types.Protocol);
+        // On the userspace datapath, all later fragments appear to have type 0.
+        return SplitIntoMasks(types.First, types.Last)
+            .Select(part => (part.Value == 0 ? icmp.IpFrag(IpFragment.NotLater) : icmp).CtTpSrc(part.Value, part.Mask));
     }
 
     private static Match CtSource(Cidr block) => block.IsV6

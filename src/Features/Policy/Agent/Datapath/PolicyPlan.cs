@@ -18,6 +18,7 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
     // A closed pod is one whose policies are not known yet.
     private readonly PolicyFlowPart[] _closedToNodeParts = [.. PolicyFlows.ForNodeAddresses(bridge, isClosed: true)];
     private readonly bool _isUserspace = !DatapathTypes.IsKernel(bridge.DatapathType);
+    private readonly NodeMarks _nodeMarks = new(bridge.ClusterCidrs);
     private readonly RuleRounds _rounds = new();
     private PolicyFlowPart[] _roundParts = [];
     private ImmutableDictionary<AttachmentId, PodListeningPorts> _listeningPorts = ImmutableDictionary<AttachmentId, PodListeningPorts>.Empty;
@@ -40,6 +41,7 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
         var changed = isSame ? [] : PlanRules(state.Policies);
         if (changed.Count > 0)
             _flows.UseDeniedTable(state.Policies.HasDomains);
+        _nodeMarks.Update(state.Policies, _flows);
         PlanPods(state, changed, isSame);
         PlanNode(state.Policies);
         PlanServices(state);
@@ -117,7 +119,7 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
     /// <summary>Plans repeated lookups (rounds) for overlapping rules, because Open vSwitch does not define which of two conjunctions matches.</summary>
     private void PlanRounds()
     {
-        var conjunctive = _rules.Values.Where(r => r.Rule is { Tier: PolicyTier.NetworkPolicy, MatchesAll: false, Domain: null })
+        var conjunctive = _rules.Values.Where(r => RuleRounds.NeedsRound(r.Rule))
             .Select(r => (r.Rule, r.Position, Round: _roundByRule.GetValueOrDefault(r.Rule.Id))).Where(r => r.Round != RuleRounds.None).ToArray();
         PolicyFlowPart[] parts =
         [
@@ -156,8 +158,8 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
             {
                 if (!changes.TryGetValue(set, out var change))
                     changes[set] = change = SetDifference.Between(_policies, current, set);
-                _flows.Remove(change.Removed.SelectMany(p => PolicyFlows.ForPeer(rule.Rule, rule.Position, p, _isUserspace)));
-                _flows.Add(change.Added.SelectMany(p => PolicyFlows.ForPeer(rule.Rule, rule.Position, p, _isUserspace)));
+                _flows.Remove(change.Removed.SelectMany(p => PolicyFlows.ForPeer(rule.Rule, rule.Position, set, p, _isUserspace)));
+                _flows.Add(change.Added.SelectMany(p => PolicyFlows.ForPeer(rule.Rule, rule.Position, set, p, _isUserspace)));
             }
         }
     }
@@ -165,7 +167,7 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
     private IEnumerable<PolicyFlowPart> PartsOf(PlannedRule rule, ImmutableSortedDictionary<string, ImmutableSortedSet<PolicyPeer>> sets) =>
         PolicyFlows.ForRule(rule.Rule, rule.Position).Concat(_isUserspace ? PolicyFlows.ForLaterFragments(rule.Rule, rule.Position) : [])
             .Concat((rule.Rule.Peers ?? []).Distinct()
-                .SelectMany(set => sets.GetValueOrDefault(set, [])).SelectMany(peer => PolicyFlows.ForPeer(rule.Rule, rule.Position, peer, _isUserspace)));
+                .SelectMany(set => sets.GetValueOrDefault(set, []).SelectMany(peer => PolicyFlows.ForPeer(rule.Rule, rule.Position, set, peer, _isUserspace))));
 
     private void PlanPods(NodeState state, HashSet<uint> changed, bool samePolicies)
     {

@@ -23,6 +23,12 @@ internal static class PolicyPriority
     /// <remarks>ClusterNetworkPolicy rules count down from <see cref="OrderedRuleMax"/>, and NetworkPolicy rules up from <see cref="RuleBase"/>.</remarks>
     public static class Rules
     {
+        /// <summary>Marks a node's address for the rules with the peer <c>outside</c>, and searches the table again.</summary>
+        public const ushort MarkNode = 65_530;
+
+        /// <summary>The Deny rules of TrafficPolicies count down from here, to just above <see cref="OwnNode"/>.</summary>
+        public const ushort DenyRuleMax = 65_500;
+
         public const ushort OwnNode = 65_000;
         public const ushort PoliciesPending = 64_000;
         public const ushort ServiceVerdictBase = 63_001;
@@ -43,9 +49,9 @@ internal static class PolicyPriority
         .Priorities(PipelineTable.ConntrackState, ConntrackState.MidStream)
         .Priorities(PipelineTable.MidStream, MidStream.FromServer, MidStream.ToServer, MidStream.ToClient)
         .PriorityRange(PipelineTable.EgressAdmin, Rules.NextRound, Rules.OwnNode)
-        .PriorityRange(PipelineTable.EgressPolicy, Rules.NextRound, Rules.OwnNode)
+        .PriorityRange(PipelineTable.EgressPolicy, Rules.NextRound, Rules.MarkNode)
         .PriorityRange(PipelineTable.EgressDefault, Rules.NextRound, Rules.OwnNode)
         .PriorityRange(PipelineTable.IngressAdmin, Rules.NextRound, Rules.OwnNode)
-        .PriorityRange(PipelineTable.IngressPolicy, Rules.NextRound, Rules.OwnNode)
+        .PriorityRange(PipelineTable.IngressPolicy, Rules.NextRound, Rules.MarkNode)
         .PriorityRange(PipelineTable.IngressDefault, Rules.NextRound, Rules.OwnNode);
 }

@@ -26,6 +26,11 @@ public sealed record RulePosition(PipelineTable Table, ushort Priority, ushort V
     internal static RulePosition Of(PolicyRule rule, RuleOrders orders)
     {
         var (table, clauses) = (TableOf(rule.Direction, rule.Tier), 1 + (rule.Peers is null ? 0 : 1) + (rule.Ports is null ? 0 : 1));
+        if (rule is { Tier: PolicyTier.NetworkPolicy, Action: PolicyAction.Deny })
+        {
+            var denyPriority = (ushort)Math.Max(PolicyPriority.Rules.DenyRuleMax - orders.DenyRankOf(rule), PolicyPriority.Rules.OwnNode + 1);
+            return new RulePosition(table, denyPriority, denyPriority, clauses, VerdictOf(rule));
+        }
         // Domain rules take precedence over the rules in lookup rounds: their conntrack label keeps a connection allowed after the DNS answer expires.
         if (rule is { Tier: PolicyTier.NetworkPolicy, Domain: not null })
         {
@@ -87,7 +92,9 @@ internal sealed class RuleOrders
     // Null: each order is its own rank.
     private readonly int[]? _orders;
 
-    private RuleOrders(int[]? orders) => _orders = orders;
+    private readonly uint[] _denyRules;
+
+    private RuleOrders(int[]? orders, uint[] denyRules) => (_orders, _denyRules) = (orders, denyRules);
 
     /// <summary>
     /// Small orders are used directly as ranks, so a new one moves no other rule. Larger ones are numbered consecutively. With more than 29,900 of them,
@@ -96,8 +103,12 @@ internal sealed class RuleOrders
     internal static RuleOrders Of(IEnumerable<PolicyRule> rules)
     {
         int[] orders = [.. rules.Where(r => r.Tier != PolicyTier.NetworkPolicy).Select(r => r.Order).Distinct().Order()];
-        return new RuleOrders(orders is [] || orders[0] >= 0 && orders[^1] < MaxRanks ? null : orders);
+        uint[] denyRules = [.. rules.Where(r => r is { Tier: PolicyTier.NetworkPolicy, Action: PolicyAction.Deny }).Select(r => r.Id).Order()];
+        return new RuleOrders(orders is [] || orders[0] >= 0 && orders[^1] < MaxRanks ? null : orders, denyRules);
     }
+
+    /// <summary>The Deny rules of TrafficPolicies have no order. They are ranked by id, which decides the one that counts and logs a packet.</summary>
+    internal int DenyRankOf(PolicyRule rule) => Array.BinarySearch(_denyRules, rule.Id);
 
     internal int RankOf(int order) => _orders is null ? order : Math.Min(Array.BinarySearch(_orders, order), MaxRanks - 1);
 }

@@ -18,6 +18,8 @@ internal sealed class RuleRounds
     /// <summary>Pairs of rules that apply to the same pod, direction and port, sorted by the second rule's id and then the first rule's.</summary>
     private (PolicyRule First, PolicyRule Second)[] _pairs = [];
 
+    public static bool NeedsRound(PolicyRule rule) => rule is { Tier: PolicyTier.NetworkPolicy, Action: PolicyAction.Accept, MatchesAll: false, Domain: null };
+
     /// <returns>The rounds of the rules that are not in the first round (0). The same instance is returned while they are unchanged.</returns>
     public IReadOnlyDictionary<uint, int> Assign(PolicyState state)
     {
@@ -48,7 +50,7 @@ internal sealed class RuleRounds
             PolicyRule[] rules =
             [
                 .. pod.Rules.Select(r => r.Rule).Distinct().Order().Select(id => state.Rules.GetValueOrDefault(id))
-                    .OfType<PolicyRule>().Where(r => r is { Tier: PolicyTier.NetworkPolicy, MatchesAll: false, Domain: null }),
+                    .OfType<PolicyRule>().Where(NeedsRound),
             ];
             foreach (var sameDirection in rules.GroupBy(r => r.Direction))
                 pairs.UnionWith(PairsWithCommonPort([.. sameDirection]));

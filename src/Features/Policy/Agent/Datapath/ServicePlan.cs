@@ -63,7 +63,7 @@ internal sealed class ServicePlan(BridgeEvent.BridgeConfigured bridge)
             _endpoints = endpoints;
             _reducedSets.Clear();
         }
-        foreach (var name in policies.Rules.Values.Where(r => r.Direction == PolicyDirection.Egress).SelectMany(r => r.Peers ?? []))
+        foreach (var name in policies.Rules.Values.Where(r => r.Direction == PolicyDirection.Egress).SelectMany(r => r.UsedSets))
             reduced[name] = ReduceToEndpoints(name, policies.Sets.GetValueOrDefault(name, []));
         return reduced.Count == _evaluated.Sets.Count && reduced.All(set => _evaluated.Sets.TryGetValue(set.Key, out var before) && before.SetEquals(set.Value))
             ? _evaluated.Sets

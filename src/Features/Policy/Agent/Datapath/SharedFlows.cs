@@ -76,7 +76,7 @@ internal sealed class SharedFlows(DropCopies copies)
         _changed.Clear();
     }
 
-    private static bool IsEgress(FlowKey flow) => flow.Table is (byte)PipelineTable.EgressAdmin or (byte)PipelineTable.EgressDefault;
+    private static bool IsEgress(FlowKey flow) => flow.Table is >= (byte)PipelineTable.EgressAdmin and <= (byte)PipelineTable.EgressDefault;
 
     private sealed class SharedFlow(DropCopies copies)
     {

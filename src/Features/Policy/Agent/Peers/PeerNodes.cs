@@ -10,10 +10,15 @@ public static class PeerNodes
 {
     public static ImmutableArray<PeerNode> Of(NodeState state) =>
     [
-        .. state.Bridge.Configured is { } bridge ? new[] { Of(bridge.Vteps, bridge.PodCidrs) } : [],
+        .. state.Bridge.Configured is { } bridge ? new[] { Of(bridge.Vteps, bridge.PodCidrs) with { LocalAddresses = bridge.NodeAddresses ?? [] } } : [],
         // Skip other plugins' nodes: the addresses that Fabric reserves for the host in a pod CIDR may belong to pods there.
         .. state.Tunnels.Values.Where(t => t.Key is null).Select(t => Of(t.Vteps.AddRange(t.Addresses ?? []), t.PodCidrs)),
     ];
+
+    /// <summary>All addresses that pods may have, including IP pools and the pod CIDRs of other plugins' nodes.</summary>
+    public static ImmutableArray<Cidr> PodNetworkOf(NodeState state) => state.Bridge.Configured is { } bridge
+        ? [.. bridge.ClusterCidrs, .. state.Tunnels.Values.Where(t => t.Key is not null).SelectMany(t => t.PodCidrs)]
+        : [];
 
     /// <summary>Describes how the nodes changed between two states; null if they did not.</summary>
     public static string? DescribeChange(NodeState before, NodeState after)

@@ -17,7 +17,7 @@ internal sealed record PodIndexLine(string ResourceVersion, ImmutableArray<PodIn
     public const string Path = "/v1/pod-index";
 
     /// <summary>Increment it when the output of <see cref="PodInfoReader"/> changes, or a new release would keep pod data parsed by an old one.</summary>
-    public const string Format = "1";
+    public const string Format = "2";
 
     /// <summary>Indexing this many pods blocks the receiver's event loop for a few milliseconds.</summary>
     private const int PodsPerLine = 500;
