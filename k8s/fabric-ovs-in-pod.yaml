@@ -757,6 +757,689 @@ metadata:
   annotations:
     argocd.argoproj.io/sync-options: Prune=false,Delete=false
     helm.sh/resource-policy: keep
+  name: clustertrafficpolicies.fabric.cni.dev
+spec:
+  group: fabric.cni.dev
+  names:
+    categories:
+    - fabric
+    kind: ClusterTrafficPolicy
+    listKind: ClusterTrafficPolicyList
+    plural: clustertrafficpolicies
+    shortNames:
+    - fcpolicy
+    singular: clustertrafficpolicy
+  scope: Cluster
+  versions:
+  - additionalPrinterColumns:
+    - jsonPath: .spec.namespaceSelector.matchLabels
+      name: Namespaces
+      type: string
+    - jsonPath: .spec.podSelector.matchLabels
+      name: Pods
+      type: string
+    - jsonPath: .status.conditions[?(@.type=="fabric.cni.dev/Accepted")].status
+      name: Accepted
+      type: string
+    - jsonPath: .status.conditions[?(@.type=="fabric.cni.dev/Accepted")].message
+      name: Message
+      priority: 1
+      type: string
+    - jsonPath: .metadata.creationTimestamp
+      name: Age
+      type: date
+    name: v1alpha1
+    schema:
+      openAPIV3Schema:
+        description: A TrafficPolicy for the pods of several namespaces.
+        properties:
+          spec:
+            description: The pods and their rules.
+            properties:
+              egress:
+                description: Rules for connections from the pods.
+                items:
+                  properties:
+                    action:
+                      description: The default is Allow. Deny rules precede the allow
+                        rules of all TrafficPolicies and NetworkPolicies.
+                      enum:
+                      - Allow
+                      - Deny
+                      type: string
+                    ports:
+                      description: The destination ports and ICMP types, any of which
+                        may match. The default is all traffic.
+                      items:
+                        properties:
+                          endPort:
+                            description: The last port of a range.
+                            maximum: 65535
+                            minimum: 1
+                            type: integer
+                          port:
+                            description: A number or the name of a container port.
+                              The default is all ports.
+                            x-kubernetes-int-or-string: true
+                          protocol:
+                            description: The default is TCP.
+                            enum:
+                            - TCP
+                            - UDP
+                            - SCTP
+                            - ICMP
+                            - ICMPv6
+                            type: string
+                          type:
+                            description: The type of an ICMP request. The default
+                              is all types.
+                            maximum: 255
+                            minimum: 0
+                            type: integer
+                        type: object
+                        x-kubernetes-validations:
+                        - message: ICMP and ICMPv6 take a type, and the other protocols
+                            a port
+                          rule: 'has(self.protocol) && (self.protocol == ''ICMP''
+                            || self.protocol == ''ICMPv6'') ? !has(self.port) : !has(self.type)'
+                        - message: endPort needs a numeric port that is not greater
+                          rule: '!has(self.endPort) || has(self.port) && type(self.port)
+                            == int && self.port <= self.endPort'
+                        - message: port must be from 1 to 65535
+                          rule: '!has(self.port) || type(self.port) != int || self.port
+                            >= 1 && self.port <= 65535'
+                      maxItems: 256
+                      minItems: 1
+                      type: array
+                    to:
+                      description: The peers, any of which may match. The default
+                        is everyone.
+                      items:
+                        properties:
+                          apiServer:
+                            description: The addresses of the API server. It has no
+                              fields.
+                            type: object
+                          domain:
+                            description: A domain name, which may have wildcards.
+                            maxLength: 254
+                            minLength: 1
+                            type: string
+                          ipBlock:
+                            description: Addresses, including those of pods and nodes.
+                            properties:
+                              cidr:
+                                description: An IPv4 or IPv6 block.
+                                format: cidr
+                                maxLength: 49
+                                type: string
+                              except:
+                                description: Smaller blocks within it that don't match.
+                                items:
+                                  format: cidr
+                                  maxLength: 49
+                                  type: string
+                                maxItems: 2000
+                                type: array
+                            required:
+                            - cidr
+                            type: object
+                          namespaceSelector:
+                            description: Selects the pods' namespaces. The default
+                              is all.
+                            properties:
+                              matchExpressions:
+                                items:
+                                  properties:
+                                    key:
+                                      maxLength: 317
+                                      pattern: ^([a-z0-9][a-z0-9.-]*/)?[A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?$
+                                      type: string
+                                    operator:
+                                      enum:
+                                      - In
+                                      - NotIn
+                                      - Exists
+                                      - DoesNotExist
+                                      type: string
+                                    values:
+                                      items:
+                                        maxLength: 63
+                                        pattern: ^([A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?)?$
+                                        type: string
+                                      maxItems: 256
+                                      type: array
+                                  required:
+                                  - key
+                                  - operator
+                                  type: object
+                                maxItems: 64
+                                type: array
+                              matchLabels:
+                                additionalProperties:
+                                  maxLength: 63
+                                  pattern: ^([A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?)?$
+                                  type: string
+                                type: object
+                            type: object
+                            x-kubernetes-map-type: atomic
+                          nodeSelector:
+                            description: Selects nodes, and with them their hostNetwork
+                              pods.
+                            properties:
+                              matchExpressions:
+                                items:
+                                  properties:
+                                    key:
+                                      maxLength: 317
+                                      pattern: ^([a-z0-9][a-z0-9.-]*/)?[A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?$
+                                      type: string
+                                    operator:
+                                      enum:
+                                      - In
+                                      - NotIn
+                                      - Exists
+                                      - DoesNotExist
+                                      type: string
+                                    values:
+                                      items:
+                                        maxLength: 63
+                                        pattern: ^([A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?)?$
+                                        type: string
+                                      maxItems: 256
+                                      type: array
+                                  required:
+                                  - key
+                                  - operator
+                                  type: object
+                                maxItems: 64
+                                type: array
+                              matchLabels:
+                                additionalProperties:
+                                  maxLength: 63
+                                  pattern: ^([A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?)?$
+                                  type: string
+                                type: object
+                            type: object
+                            x-kubernetes-map-type: atomic
+                          outside:
+                            description: Addresses that are neither a pod's nor a
+                              node's. Without cidr, all of them in both IP families.
+                            properties:
+                              cidr:
+                                description: An IPv4 or IPv6 block.
+                                format: cidr
+                                maxLength: 49
+                                type: string
+                              except:
+                                description: Smaller blocks within it that don't match.
+                                items:
+                                  format: cidr
+                                  maxLength: 49
+                                  type: string
+                                maxItems: 2000
+                                type: array
+                            type: object
+                            x-kubernetes-validations:
+                            - message: except needs a cidr
+                              rule: has(self.cidr) || !has(self.except)
+                          podSelector:
+                            description: Selects pods.
+                            properties:
+                              matchExpressions:
+                                items:
+                                  properties:
+                                    key:
+                                      maxLength: 317
+                                      pattern: ^([a-z0-9][a-z0-9.-]*/)?[A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?$
+                                      type: string
+                                    operator:
+                                      enum:
+                                      - In
+                                      - NotIn
+                                      - Exists
+                                      - DoesNotExist
+                                      type: string
+                                    values:
+                                      items:
+                                        maxLength: 63
+                                        pattern: ^([A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?)?$
+                                        type: string
+                                      maxItems: 256
+                                      type: array
+                                  required:
+                                  - key
+                                  - operator
+                                  type: object
+                                maxItems: 64
+                                type: array
+                              matchLabels:
+                                additionalProperties:
+                                  maxLength: 63
+                                  pattern: ^([A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?)?$
+                                  type: string
+                                type: object
+                            type: object
+                            x-kubernetes-map-type: atomic
+                          serviceAccounts:
+                            description: Selects only pods that run with one of these
+                              service accounts.
+                            items:
+                              maxLength: 253
+                              pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
+                              type: string
+                            maxItems: 256
+                            minItems: 1
+                            type: array
+                        type: object
+                        x-kubernetes-validations:
+                        - message: a peer must either select pods, or have exactly
+                            one other field; use several peers
+                          rule: '(has(self.podSelector) || has(self.namespaceSelector)
+                            || has(self.serviceAccounts) ? 1 : 0) + (has(self.ipBlock)
+                            ? 1 : 0) + (has(self.nodeSelector) ? 1 : 0) + (has(self.apiServer)
+                            ? 1 : 0) + (has(self.outside) ? 1 : 0) + (has(self.domain)
+                            ? 1 : 0) == 1'
+                      maxItems: 1000
+                      minItems: 1
+                      type: array
+                  type: object
+                  x-kubernetes-validations:
+                  - message: only an Allow rule may have a domain
+                    rule: '!has(self.action) || self.action != ''Deny'' || !has(self.to)
+                      || self.to.all(peer, !has(peer.domain))'
+                maxItems: 256
+                type: array
+              ingress:
+                description: Rules for connections to the pods.
+                items:
+                  properties:
+                    action:
+                      description: The default is Allow. Deny rules precede the allow
+                        rules of all TrafficPolicies and NetworkPolicies.
+                      enum:
+                      - Allow
+                      - Deny
+                      type: string
+                    from:
+                      description: The peers, any of which may match. The default
+                        is everyone.
+                      items:
+                        properties:
+                          apiServer:
+                            description: The addresses of the API server. It has no
+                              fields.
+                            type: object
+                          ipBlock:
+                            description: Addresses, including those of pods and nodes.
+                            properties:
+                              cidr:
+                                description: An IPv4 or IPv6 block.
+                                format: cidr
+                                maxLength: 49
+                                type: string
+                              except:
+                                description: Smaller blocks within it that don't match.
+                                items:
+                                  format: cidr
+                                  maxLength: 49
+                                  type: string
+                                maxItems: 2000
+                                type: array
+                            required:
+                            - cidr
+                            type: object
+                          namespaceSelector:
+                            description: Selects the pods' namespaces. The default
+                              is all.
+                            properties:
+                              matchExpressions:
+                                items:
+                                  properties:
+                                    key:
+                                      maxLength: 317
+                                      pattern: ^([a-z0-9][a-z0-9.-]*/)?[A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?$
+                                      type: string
+                                    operator:
+                                      enum:
+                                      - In
+                                      - NotIn
+                                      - Exists
+                                      - DoesNotExist
+                                      type: string
+                                    values:
+                                      items:
+                                        maxLength: 63
+                                        pattern: ^([A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?)?$
+                                        type: string
+                                      maxItems: 256
+                                      type: array
+                                  required:
+                                  - key
+                                  - operator
+                                  type: object
+                                maxItems: 64
+                                type: array
+                              matchLabels:
+                                additionalProperties:
+                                  maxLength: 63
+                                  pattern: ^([A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?)?$
+                                  type: string
+                                type: object
+                            type: object
+                            x-kubernetes-map-type: atomic
+                          nodeSelector:
+                            description: Selects nodes, and with them their hostNetwork
+                              pods.
+                            properties:
+                              matchExpressions:
+                                items:
+                                  properties:
+                                    key:
+                                      maxLength: 317
+                                      pattern: ^([a-z0-9][a-z0-9.-]*/)?[A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?$
+                                      type: string
+                                    operator:
+                                      enum:
+                                      - In
+                                      - NotIn
+                                      - Exists
+                                      - DoesNotExist
+                                      type: string
+                                    values:
+                                      items:
+                                        maxLength: 63
+                                        pattern: ^([A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?)?$
+                                        type: string
+                                      maxItems: 256
+                                      type: array
+                                  required:
+                                  - key
+                                  - operator
+                                  type: object
+                                maxItems: 64
+                                type: array
+                              matchLabels:
+                                additionalProperties:
+                                  maxLength: 63
+                                  pattern: ^([A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?)?$
+                                  type: string
+                                type: object
+                            type: object
+                            x-kubernetes-map-type: atomic
+                          outside:
+                            description: Addresses that are neither a pod's nor a
+                              node's. Without cidr, all of them in both IP families.
+                            properties:
+                              cidr:
+                                description: An IPv4 or IPv6 block.
+                                format: cidr
+                                maxLength: 49
+                                type: string
+                              except:
+                                description: Smaller blocks within it that don't match.
+                                items:
+                                  format: cidr
+                                  maxLength: 49
+                                  type: string
+                                maxItems: 2000
+                                type: array
+                            type: object
+                            x-kubernetes-validations:
+                            - message: except needs a cidr
+                              rule: has(self.cidr) || !has(self.except)
+                          podSelector:
+                            description: Selects pods.
+                            properties:
+                              matchExpressions:
+                                items:
+                                  properties:
+                                    key:
+                                      maxLength: 317
+                                      pattern: ^([a-z0-9][a-z0-9.-]*/)?[A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?$
+                                      type: string
+                                    operator:
+                                      enum:
+                                      - In
+                                      - NotIn
+                                      - Exists
+                                      - DoesNotExist
+                                      type: string
+                                    values:
+                                      items:
+                                        maxLength: 63
+                                        pattern: ^([A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?)?$
+                                        type: string
+                                      maxItems: 256
+                                      type: array
+                                  required:
+                                  - key
+                                  - operator
+                                  type: object
+                                maxItems: 64
+                                type: array
+                              matchLabels:
+                                additionalProperties:
+                                  maxLength: 63
+                                  pattern: ^([A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?)?$
+                                  type: string
+                                type: object
+                            type: object
+                            x-kubernetes-map-type: atomic
+                          serviceAccounts:
+                            description: Selects only pods that run with one of these
+                              service accounts.
+                            items:
+                              maxLength: 253
+                              pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
+                              type: string
+                            maxItems: 256
+                            minItems: 1
+                            type: array
+                        type: object
+                        x-kubernetes-validations:
+                        - message: a peer must either select pods, or have exactly
+                            one other field; use several peers
+                          rule: '(has(self.podSelector) || has(self.namespaceSelector)
+                            || has(self.serviceAccounts) ? 1 : 0) + (has(self.ipBlock)
+                            ? 1 : 0) + (has(self.nodeSelector) ? 1 : 0) + (has(self.apiServer)
+                            ? 1 : 0) + (has(self.outside) ? 1 : 0) == 1'
+                      maxItems: 1000
+                      minItems: 1
+                      type: array
+                    ports:
+                      description: The destination ports and ICMP types, any of which
+                        may match. The default is all traffic.
+                      items:
+                        properties:
+                          endPort:
+                            description: The last port of a range.
+                            maximum: 65535
+                            minimum: 1
+                            type: integer
+                          port:
+                            description: A number or the name of a container port.
+                              The default is all ports.
+                            x-kubernetes-int-or-string: true
+                          protocol:
+                            description: The default is TCP.
+                            enum:
+                            - TCP
+                            - UDP
+                            - SCTP
+                            - ICMP
+                            - ICMPv6
+                            type: string
+                          type:
+                            description: The type of an ICMP request. The default
+                              is all types.
+                            maximum: 255
+                            minimum: 0
+                            type: integer
+                        type: object
+                        x-kubernetes-validations:
+                        - message: ICMP and ICMPv6 take a type, and the other protocols
+                            a port
+                          rule: 'has(self.protocol) && (self.protocol == ''ICMP''
+                            || self.protocol == ''ICMPv6'') ? !has(self.port) : !has(self.type)'
+                        - message: endPort needs a numeric port that is not greater
+                          rule: '!has(self.endPort) || has(self.port) && type(self.port)
+                            == int && self.port <= self.endPort'
+                        - message: port must be from 1 to 65535
+                          rule: '!has(self.port) || type(self.port) != int || self.port
+                            >= 1 && self.port <= 65535'
+                      maxItems: 256
+                      minItems: 1
+                      type: array
+                  type: object
+                maxItems: 256
+                type: array
+              isolate:
+                description: The directions in which traffic that no rule allows is
+                  dropped. The default is those that have rules. An empty list isolates
+                  none.
+                items:
+                  enum:
+                  - Ingress
+                  - Egress
+                  type: string
+                maxItems: 2
+                type: array
+              namespaceSelector:
+                description: Selects the pods' namespaces. The default is all.
+                properties:
+                  matchExpressions:
+                    items:
+                      properties:
+                        key:
+                          maxLength: 317
+                          pattern: ^([a-z0-9][a-z0-9.-]*/)?[A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?$
+                          type: string
+                        operator:
+                          enum:
+                          - In
+                          - NotIn
+                          - Exists
+                          - DoesNotExist
+                          type: string
+                        values:
+                          items:
+                            maxLength: 63
+                            pattern: ^([A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?)?$
+                            type: string
+                          maxItems: 256
+                          type: array
+                      required:
+                      - key
+                      - operator
+                      type: object
+                    maxItems: 64
+                    type: array
+                  matchLabels:
+                    additionalProperties:
+                      maxLength: 63
+                      pattern: ^([A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?)?$
+                      type: string
+                    type: object
+                type: object
+                x-kubernetes-map-type: atomic
+              podSelector:
+                description: Selects the pods. An empty selector selects all.
+                properties:
+                  matchExpressions:
+                    items:
+                      properties:
+                        key:
+                          maxLength: 317
+                          pattern: ^([a-z0-9][a-z0-9.-]*/)?[A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?$
+                          type: string
+                        operator:
+                          enum:
+                          - In
+                          - NotIn
+                          - Exists
+                          - DoesNotExist
+                          type: string
+                        values:
+                          items:
+                            maxLength: 63
+                            pattern: ^([A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?)?$
+                            type: string
+                          maxItems: 256
+                          type: array
+                      required:
+                      - key
+                      - operator
+                      type: object
+                    maxItems: 64
+                    type: array
+                  matchLabels:
+                    additionalProperties:
+                      maxLength: 63
+                      pattern: ^([A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?)?$
+                      type: string
+                    type: object
+                type: object
+                x-kubernetes-map-type: atomic
+              serviceAccounts:
+                description: Selects only pods that run with one of these service
+                  accounts.
+                items:
+                  maxLength: 253
+                  pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
+                  type: string
+                maxItems: 256
+                minItems: 1
+                type: array
+            required:
+            - podSelector
+            type: object
+          status:
+            description: The observed state, written by Fabric.
+            properties:
+              conditions:
+                description: The condition fabric.cni.dev/Accepted. If it is False,
+                  its message names the fields that are not enforced as written.
+                items:
+                  properties:
+                    lastTransitionTime:
+                      format: date-time
+                      type: string
+                    message:
+                      type: string
+                    reason:
+                      type: string
+                    status:
+                      enum:
+                      - "True"
+                      - "False"
+                      - Unknown
+                      type: string
+                    type:
+                      type: string
+                  required:
+                  - type
+                  - status
+                  type: object
+                type: array
+                x-kubernetes-list-map-keys:
+                - type
+                x-kubernetes-list-type: map
+            type: object
+        required:
+        - spec
+        type: object
+    served: true
+    storage: true
+    subresources:
+      status: {}
+---
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    helm.sh/resource-policy: keep
   name: egressaddresses.fabric.cni.dev
 spec:
   group: fabric.cni.dev
@@ -2337,6 +3020,649 @@ spec:
     subresources:
       status: {}
 ---
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    helm.sh/resource-policy: keep
+  name: trafficpolicies.fabric.cni.dev
+spec:
+  group: fabric.cni.dev
+  names:
+    categories:
+    - fabric
+    kind: TrafficPolicy
+    listKind: TrafficPolicyList
+    plural: trafficpolicies
+    shortNames:
+    - fpolicy
+    singular: trafficpolicy
+  scope: Namespaced
+  versions:
+  - additionalPrinterColumns:
+    - jsonPath: .spec.podSelector.matchLabels
+      name: Pods
+      type: string
+    - jsonPath: .status.conditions[?(@.type=="fabric.cni.dev/Accepted")].status
+      name: Accepted
+      type: string
+    - jsonPath: .status.conditions[?(@.type=="fabric.cni.dev/Accepted")].message
+      name: Message
+      priority: 1
+      type: string
+    - jsonPath: .metadata.creationTimestamp
+      name: Age
+      type: date
+    name: v1alpha1
+    schema:
+      openAPIV3Schema:
+        description: A NetworkPolicy that can also deny, and can name the API server,
+          nodes, service accounts, domain names and ICMP types.
+        properties:
+          spec:
+            description: The pods and their rules.
+            properties:
+              egress:
+                description: Rules for connections from the pods.
+                items:
+                  properties:
+                    action:
+                      description: The default is Allow. Deny rules precede the allow
+                        rules of all TrafficPolicies and NetworkPolicies.
+                      enum:
+                      - Allow
+                      - Deny
+                      type: string
+                    ports:
+                      description: The destination ports and ICMP types, any of which
+                        may match. The default is all traffic.
+                      items:
+                        properties:
+                          endPort:
+                            description: The last port of a range.
+                            maximum: 65535
+                            minimum: 1
+                            type: integer
+                          port:
+                            description: A number or the name of a container port.
+                              The default is all ports.
+                            x-kubernetes-int-or-string: true
+                          protocol:
+                            description: The default is TCP.
+                            enum:
+                            - TCP
+                            - UDP
+                            - SCTP
+                            - ICMP
+                            - ICMPv6
+                            type: string
+                          type:
+                            description: The type of an ICMP request. The default
+                              is all types.
+                            maximum: 255
+                            minimum: 0
+                            type: integer
+                        type: object
+                        x-kubernetes-validations:
+                        - message: ICMP and ICMPv6 take a type, and the other protocols
+                            a port
+                          rule: 'has(self.protocol) && (self.protocol == ''ICMP''
+                            || self.protocol == ''ICMPv6'') ? !has(self.port) : !has(self.type)'
+                        - message: endPort needs a numeric port that is not greater
+                          rule: '!has(self.endPort) || has(self.port) && type(self.port)
+                            == int && self.port <= self.endPort'
+                        - message: port must be from 1 to 65535
+                          rule: '!has(self.port) || type(self.port) != int || self.port
+                            >= 1 && self.port <= 65535'
+                      maxItems: 256
+                      minItems: 1
+                      type: array
+                    to:
+                      description: The peers, any of which may match. The default
+                        is everyone.
+                      items:
+                        properties:
+                          apiServer:
+                            description: The addresses of the API server. It has no
+                              fields.
+                            type: object
+                          domain:
+                            description: A domain name, which may have wildcards.
+                            maxLength: 254
+                            minLength: 1
+                            type: string
+                          ipBlock:
+                            description: Addresses, including those of pods and nodes.
+                            properties:
+                              cidr:
+                                description: An IPv4 or IPv6 block.
+                                format: cidr
+                                maxLength: 49
+                                type: string
+                              except:
+                                description: Smaller blocks within it that don't match.
+                                items:
+                                  format: cidr
+                                  maxLength: 49
+                                  type: string
+                                maxItems: 2000
+                                type: array
+                            required:
+                            - cidr
+                            type: object
+                          namespaceSelector:
+                            description: Selects the pods' namespaces. The default
+                              is the policy's own.
+                            properties:
+                              matchExpressions:
+                                items:
+                                  properties:
+                                    key:
+                                      maxLength: 317
+                                      pattern: ^([a-z0-9][a-z0-9.-]*/)?[A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?$
+                                      type: string
+                                    operator:
+                                      enum:
+                                      - In
+                                      - NotIn
+                                      - Exists
+                                      - DoesNotExist
+                                      type: string
+                                    values:
+                                      items:
+                                        maxLength: 63
+                                        pattern: ^([A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?)?$
+                                        type: string
+                                      maxItems: 256
+                                      type: array
+                                  required:
+                                  - key
+                                  - operator
+                                  type: object
+                                maxItems: 64
+                                type: array
+                              matchLabels:
+                                additionalProperties:
+                                  maxLength: 63
+                                  pattern: ^([A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?)?$
+                                  type: string
+                                type: object
+                            type: object
+                            x-kubernetes-map-type: atomic
+                          nodeSelector:
+                            description: Selects nodes, and with them their hostNetwork
+                              pods.
+                            properties:
+                              matchExpressions:
+                                items:
+                                  properties:
+                                    key:
+                                      maxLength: 317
+                                      pattern: ^([a-z0-9][a-z0-9.-]*/)?[A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?$
+                                      type: string
+                                    operator:
+                                      enum:
+                                      - In
+                                      - NotIn
+                                      - Exists
+                                      - DoesNotExist
+                                      type: string
+                                    values:
+                                      items:
+                                        maxLength: 63
+                                        pattern: ^([A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?)?$
+                                        type: string
+                                      maxItems: 256
+                                      type: array
+                                  required:
+                                  - key
+                                  - operator
+                                  type: object
+                                maxItems: 64
+                                type: array
+                              matchLabels:
+                                additionalProperties:
+                                  maxLength: 63
+                                  pattern: ^([A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?)?$
+                                  type: string
+                                type: object
+                            type: object
+                            x-kubernetes-map-type: atomic
+                          outside:
+                            description: Addresses that are neither a pod's nor a
+                              node's. Without cidr, all of them in both IP families.
+                            properties:
+                              cidr:
+                                description: An IPv4 or IPv6 block.
+                                format: cidr
+                                maxLength: 49
+                                type: string
+                              except:
+                                description: Smaller blocks within it that don't match.
+                                items:
+                                  format: cidr
+                                  maxLength: 49
+                                  type: string
+                                maxItems: 2000
+                                type: array
+                            type: object
+                            x-kubernetes-validations:
+                            - message: except needs a cidr
+                              rule: has(self.cidr) || !has(self.except)
+                          podSelector:
+                            description: Selects pods.
+                            properties:
+                              matchExpressions:
+                                items:
+                                  properties:
+                                    key:
+                                      maxLength: 317
+                                      pattern: ^([a-z0-9][a-z0-9.-]*/)?[A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?$
+                                      type: string
+                                    operator:
+                                      enum:
+                                      - In
+                                      - NotIn
+                                      - Exists
+                                      - DoesNotExist
+                                      type: string
+                                    values:
+                                      items:
+                                        maxLength: 63
+                                        pattern: ^([A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?)?$
+                                        type: string
+                                      maxItems: 256
+                                      type: array
+                                  required:
+                                  - key
+                                  - operator
+                                  type: object
+                                maxItems: 64
+                                type: array
+                              matchLabels:
+                                additionalProperties:
+                                  maxLength: 63
+                                  pattern: ^([A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?)?$
+                                  type: string
+                                type: object
+                            type: object
+                            x-kubernetes-map-type: atomic
+                          serviceAccounts:
+                            description: Selects only pods that run with one of these
+                              service accounts.
+                            items:
+                              maxLength: 253
+                              pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
+                              type: string
+                            maxItems: 256
+                            minItems: 1
+                            type: array
+                        type: object
+                        x-kubernetes-validations:
+                        - message: a peer must either select pods, or have exactly
+                            one other field; use several peers
+                          rule: '(has(self.podSelector) || has(self.namespaceSelector)
+                            || has(self.serviceAccounts) ? 1 : 0) + (has(self.ipBlock)
+                            ? 1 : 0) + (has(self.nodeSelector) ? 1 : 0) + (has(self.apiServer)
+                            ? 1 : 0) + (has(self.outside) ? 1 : 0) + (has(self.domain)
+                            ? 1 : 0) == 1'
+                      maxItems: 1000
+                      minItems: 1
+                      type: array
+                  type: object
+                  x-kubernetes-validations:
+                  - message: only an Allow rule may have a domain
+                    rule: '!has(self.action) || self.action != ''Deny'' || !has(self.to)
+                      || self.to.all(peer, !has(peer.domain))'
+                maxItems: 256
+                type: array
+              ingress:
+                description: Rules for connections to the pods.
+                items:
+                  properties:
+                    action:
+                      description: The default is Allow. Deny rules precede the allow
+                        rules of all TrafficPolicies and NetworkPolicies.
+                      enum:
+                      - Allow
+                      - Deny
+                      type: string
+                    from:
+                      description: The peers, any of which may match. The default
+                        is everyone.
+                      items:
+                        properties:
+                          apiServer:
+                            description: The addresses of the API server. It has no
+                              fields.
+                            type: object
+                          ipBlock:
+                            description: Addresses, including those of pods and nodes.
+                            properties:
+                              cidr:
+                                description: An IPv4 or IPv6 block.
+                                format: cidr
+                                maxLength: 49
+                                type: string
+                              except:
+                                description: Smaller blocks within it that don't match.
+                                items:
+                                  format: cidr
+                                  maxLength: 49
+                                  type: string
+                                maxItems: 2000
+                                type: array
+                            required:
+                            - cidr
+                            type: object
+                          namespaceSelector:
+                            description: Selects the pods' namespaces. The default
+                              is the policy's own.
+                            properties:
+                              matchExpressions:
+                                items:
+                                  properties:
+                                    key:
+                                      maxLength: 317
+                                      pattern: ^([a-z0-9][a-z0-9.-]*/)?[A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?$
+                                      type: string
+                                    operator:
+                                      enum:
+                                      - In
+                                      - NotIn
+                                      - Exists
+                                      - DoesNotExist
+                                      type: string
+                                    values:
+                                      items:
+                                        maxLength: 63
+                                        pattern: ^([A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?)?$
+                                        type: string
+                                      maxItems: 256
+                                      type: array
+                                  required:
+                                  - key
+                                  - operator
+                                  type: object
+                                maxItems: 64
+                                type: array
+                              matchLabels:
+                                additionalProperties:
+                                  maxLength: 63
+                                  pattern: ^([A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?)?$
+                                  type: string
+                                type: object
+                            type: object
+                            x-kubernetes-map-type: atomic
+                          nodeSelector:
+                            description: Selects nodes, and with them their hostNetwork
+                              pods.
+                            properties:
+                              matchExpressions:
+                                items:
+                                  properties:
+                                    key:
+                                      maxLength: 317
+                                      pattern: ^([a-z0-9][a-z0-9.-]*/)?[A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?$
+                                      type: string
+                                    operator:
+                                      enum:
+                                      - In
+                                      - NotIn
+                                      - Exists
+                                      - DoesNotExist
+                                      type: string
+                                    values:
+                                      items:
+                                        maxLength: 63
+                                        pattern: ^([A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?)?$
+                                        type: string
+                                      maxItems: 256
+                                      type: array
+                                  required:
+                                  - key
+                                  - operator
+                                  type: object
+                                maxItems: 64
+                                type: array
+                              matchLabels:
+                                additionalProperties:
+                                  maxLength: 63
+                                  pattern: ^([A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?)?$
+                                  type: string
+                                type: object
+                            type: object
+                            x-kubernetes-map-type: atomic
+                          outside:
+                            description: Addresses that are neither a pod's nor a
+                              node's. Without cidr, all of them in both IP families.
+                            properties:
+                              cidr:
+                                description: An IPv4 or IPv6 block.
+                                format: cidr
+                                maxLength: 49
+                                type: string
+                              except:
+                                description: Smaller blocks within it that don't match.
+                                items:
+                                  format: cidr
+                                  maxLength: 49
+                                  type: string
+                                maxItems: 2000
+                                type: array
+                            type: object
+                            x-kubernetes-validations:
+                            - message: except needs a cidr
+                              rule: has(self.cidr) || !has(self.except)
+                          podSelector:
+                            description: Selects pods.
+                            properties:
+                              matchExpressions:
+                                items:
+                                  properties:
+                                    key:
+                                      maxLength: 317
+                                      pattern: ^([a-z0-9][a-z0-9.-]*/)?[A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?$
+                                      type: string
+                                    operator:
+                                      enum:
+                                      - In
+                                      - NotIn
+                                      - Exists
+                                      - DoesNotExist
+                                      type: string
+                                    values:
+                                      items:
+                                        maxLength: 63
+                                        pattern: ^([A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?)?$
+                                        type: string
+                                      maxItems: 256
+                                      type: array
+                                  required:
+                                  - key
+                                  - operator
+                                  type: object
+                                maxItems: 64
+                                type: array
+                              matchLabels:
+                                additionalProperties:
+                                  maxLength: 63
+                                  pattern: ^([A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?)?$
+                                  type: string
+                                type: object
+                            type: object
+                            x-kubernetes-map-type: atomic
+                          serviceAccounts:
+                            description: Selects only pods that run with one of these
+                              service accounts.
+                            items:
+                              maxLength: 253
+                              pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
+                              type: string
+                            maxItems: 256
+                            minItems: 1
+                            type: array
+                        type: object
+                        x-kubernetes-validations:
+                        - message: a peer must either select pods, or have exactly
+                            one other field; use several peers
+                          rule: '(has(self.podSelector) || has(self.namespaceSelector)
+                            || has(self.serviceAccounts) ? 1 : 0) + (has(self.ipBlock)
+                            ? 1 : 0) + (has(self.nodeSelector) ? 1 : 0) + (has(self.apiServer)
+                            ? 1 : 0) + (has(self.outside) ? 1 : 0) == 1'
+                      maxItems: 1000
+                      minItems: 1
+                      type: array
+                    ports:
+                      description: The destination ports and ICMP types, any of which
+                        may match. The default is all traffic.
+                      items:
+                        properties:
+                          endPort:
+                            description: The last port of a range.
+                            maximum: 65535
+                            minimum: 1
+                            type: integer
+                          port:
+                            description: A number or the name of a container port.
+                              The default is all ports.
+                            x-kubernetes-int-or-string: true
+                          protocol:
+                            description: The default is TCP.
+                            enum:
+                            - TCP
+                            - UDP
+                            - SCTP
+                            - ICMP
+                            - ICMPv6
+                            type: string
+                          type:
+                            description: The type of an ICMP request. The default
+                              is all types.
+                            maximum: 255
+                            minimum: 0
+                            type: integer
+                        type: object
+                        x-kubernetes-validations:
+                        - message: ICMP and ICMPv6 take a type, and the other protocols
+                            a port
+                          rule: 'has(self.protocol) && (self.protocol == ''ICMP''
+                            || self.protocol == ''ICMPv6'') ? !has(self.port) : !has(self.type)'
+                        - message: endPort needs a numeric port that is not greater
+                          rule: '!has(self.endPort) || has(self.port) && type(self.port)
+                            == int && self.port <= self.endPort'
+                        - message: port must be from 1 to 65535
+                          rule: '!has(self.port) || type(self.port) != int || self.port
+                            >= 1 && self.port <= 65535'
+                      maxItems: 256
+                      minItems: 1
+                      type: array
+                  type: object
+                maxItems: 256
+                type: array
+              isolate:
+                description: The directions in which traffic that no rule allows is
+                  dropped. The default is those that have rules. An empty list isolates
+                  none.
+                items:
+                  enum:
+                  - Ingress
+                  - Egress
+                  type: string
+                maxItems: 2
+                type: array
+              podSelector:
+                description: Selects the pods. An empty selector selects all.
+                properties:
+                  matchExpressions:
+                    items:
+                      properties:
+                        key:
+                          maxLength: 317
+                          pattern: ^([a-z0-9][a-z0-9.-]*/)?[A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?$
+                          type: string
+                        operator:
+                          enum:
+                          - In
+                          - NotIn
+                          - Exists
+                          - DoesNotExist
+                          type: string
+                        values:
+                          items:
+                            maxLength: 63
+                            pattern: ^([A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?)?$
+                            type: string
+                          maxItems: 256
+                          type: array
+                      required:
+                      - key
+                      - operator
+                      type: object
+                    maxItems: 64
+                    type: array
+                  matchLabels:
+                    additionalProperties:
+                      maxLength: 63
+                      pattern: ^([A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?)?$
+                      type: string
+                    type: object
+                type: object
+                x-kubernetes-map-type: atomic
+              serviceAccounts:
+                description: Selects only pods that run with one of these service
+                  accounts.
+                items:
+                  maxLength: 253
+                  pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
+                  type: string
+                maxItems: 256
+                minItems: 1
+                type: array
+            required:
+            - podSelector
+            type: object
+          status:
+            description: The observed state, written by Fabric.
+            properties:
+              conditions:
+                description: The condition fabric.cni.dev/Accepted. If it is False,
+                  its message names the fields that are not enforced as written.
+                items:
+                  properties:
+                    lastTransitionTime:
+                      format: date-time
+                      type: string
+                    message:
+                      type: string
+                    reason:
+                      type: string
+                    status:
+                      enum:
+                      - "True"
+                      - "False"
+                      - Unknown
+                      type: string
+                    type:
+                      type: string
+                  required:
+                  - type
+                  - status
+                  type: object
+                type: array
+                x-kubernetes-list-map-keys:
+                - type
+                x-kubernetes-list-type: map
+            type: object
+        required:
+        - spec
+        type: object
+    served: true
+    storage: true
+    subresources:
+      status: {}
+---
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -2468,6 +3794,15 @@ rules:
   - list
   - watch
 - apiGroups:
+  - fabric.cni.dev
+  resources:
+  - trafficpolicies
+  - clustertrafficpolicies
+  verbs:
+  - get
+  - list
+  - watch
+- apiGroups:
   - apiextensions.k8s.io
   resources:
   - customresourcedefinitions
@@ -2478,6 +3813,13 @@ rules:
   - policy.networking.k8s.io
   resources:
   - clusternetworkpolicies/status
+  verbs:
+  - patch
+- apiGroups:
+  - fabric.cni.dev
+  resources:
+  - trafficpolicies/status
+  - clustertrafficpolicies/status
   verbs:
   - patch
 - apiGroups:
@@ -2673,6 +4015,43 @@ rules:
   - nodenetworks/status
   verbs:
   - patch
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  labels:
+    rbac.authorization.k8s.io/aggregate-to-edit: "true"
+  name: fabric-policy-editor
+rules:
+- apiGroups:
+  - fabric.cni.dev
+  resources:
+  - trafficpolicies
+  verbs:
+  - get
+  - list
+  - watch
+  - create
+  - update
+  - patch
+  - delete
+  - deletecollection
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  labels:
+    rbac.authorization.k8s.io/aggregate-to-view: "true"
+  name: fabric-policy-viewer
+rules:
+- apiGroups:
+  - fabric.cni.dev
+  resources:
+  - trafficpolicies
+  verbs:
+  - get
+  - list
+  - watch
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

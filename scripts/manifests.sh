@@ -25,7 +25,7 @@ render() {
 }
 
 for template in "$root"/charts/fabric/templates/crds/*.yaml; do render base "crds/${template##*/}"; done
-for template in rbac secret configmap daemonset; do render base "$template.yaml"; done
+for template in rbac policy-roles secret configmap daemonset; do render base "$template.yaml"; done
 for template in configmap daemonset; do render overlays/etcd-store "$template.yaml" --values values/etcd-store.yaml; done
 for template in daemonset ovs; do render overlays/ovs-in-pod "$template.yaml" --set ovs.enabled=true; done
 for template in configmap ovs; do render overlays/kind "$template.yaml" --values values/kind.yaml; done

@@ -7,6 +7,8 @@ resources:
   - crds/egressaddresses.yaml
   - crds/podippools.yaml
   - crds/podipclaims.yaml
+  - crds/trafficpolicies.yaml
+  - crds/clustertrafficpolicies.yaml
   - crds/bgppeers.yaml
   - crds/bgpadvertisements.yaml
   - crds/nodenetworks.yaml
@@ -14,6 +16,7 @@ resources:
   - crds/journalsegments.yaml
   - crds/journalsnapshots.yaml
   - rbac.yaml
+  - policy-roles.yaml
   - secret.yaml
   - configmap.yaml
   - daemonset.yaml

@@ -52,6 +52,9 @@ rules:
   - apiGroups: [k8s.cni.cncf.io]
     resources: [multi-networkpolicies, network-attachment-definitions]
     verbs: [list, watch]
+  - apiGroups: [fabric.cni.dev]
+    resources: [trafficpolicies, clustertrafficpolicies]
+    verbs: [get, list, watch]
   # When an optional kind is installed. Polling for it would be most of what idle agents ask.
   - apiGroups: [apiextensions.k8s.io]
     resources: [customresourcedefinitions]
@@ -59,6 +62,9 @@ rules:
   # Whether all of a policy is enforced.
   - apiGroups: [policy.networking.k8s.io]
     resources: [clusternetworkpolicies/status]
+    verbs: [patch]
+  - apiGroups: [fabric.cni.dev]
+    resources: [trafficpolicies/status, clustertrafficpolicies/status]
     verbs: [patch]
   # Services and their endpoints, for the Service proxy, LoadBalancer IPs and egress policies.
   - apiGroups: [""]

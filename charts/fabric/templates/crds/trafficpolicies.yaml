@@ -1,0 +1,20 @@
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  name: trafficpolicies.fabric.cni.dev
+  annotations:
+    # Deleting a definition deletes its objects.
+    helm.sh/resource-policy: keep
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+spec:
+  group: fabric.cni.dev
+  scope: Namespaced
+  names:
+    kind: TrafficPolicy
+    listKind: TrafficPolicyList
+    plural: trafficpolicies
+    singular: trafficpolicy
+    shortNames: [fpolicy]
+    categories: [fabric]
+  versions:
+    {{- include "fabric.trafficPolicy.version" false | nindent 4 }}
