@@ -7,7 +7,7 @@ namespace Fabric.KubernetesApi;
 
 /// <summary>
 /// A validation rule of a schema (<c>x-kubernetes-validations</c>) in the part of CEL that such rules commonly are: fields, literals,
-/// comparisons, <c>in</c>, logic, <c>? :</c>, has, size, all, exists, startsWith, endsWith, contains and matches.
+/// comparisons, sums, <c>in</c>, logic, <c>? :</c>, <c>type(x) == int</c>, has, size, all, exists, startsWith, endsWith, contains and matches.
 /// </summary>
 internal sealed partial class Rule
 {
@@ -77,6 +77,9 @@ internal sealed partial class Rule
 
     internal static bool AreEqual(object? one, object? other) =>
         one is JsonNode a && other is JsonNode b ? JsonNode.DeepEquals(a, b) : Equals(one, other);
+
+    internal static decimal Add(object? one, object? other) =>
+        (one, other) is (decimal a, decimal b) ? a + b : throw new EvaluationException("no such overload");
 
     internal static int Compare(object? one, object? other) => (one, other) switch
     {

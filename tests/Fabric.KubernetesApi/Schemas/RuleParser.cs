@@ -70,11 +70,11 @@ internal sealed partial class RuleParser
 
     private Func<Scope, object?> Relation()
     {
-        var left = Unary();
+        var left = Sum();
         if (_at >= _tokens.Count || _tokens[_at] is not ("==" or "!=" or "<" or "<=" or ">" or ">=" or "in"))
             return left;
         var operation = _tokens[_at++];
-        var right = Unary();
+        var right = Sum();
         return operation switch
         {
             "==" => scope => AreEqual(left(scope), right(scope)),
@@ -85,6 +85,17 @@ internal sealed partial class RuleParser
             ">=" => scope => Compare(left(scope), right(scope)) >= 0,
             _ => scope => IsIn(left(scope), right(scope)),
         };
+    }
+
+    private Func<Scope, object?> Sum()
+    {
+        var sum = Unary();
+        while (Take("+"))
+        {
+            var (left, right) = (sum, Unary());
+            sum = scope => Add(left(scope), right(scope));
+        }
+        return sum;
     }
 
     private Func<Scope, object?> Unary()
@@ -115,6 +126,12 @@ internal sealed partial class RuleParser
                 var of = Choice();
                 Expect(")");
                 return scope => Size(of(scope));
+            case "type" when Take("("):
+                var typed = Choice();
+                Expect(")");
+                return scope => typed(scope)?.GetType();
+            case "int":
+                return _ => typeof(decimal);
             case "true" or "false":
                 return _ => token == "true";
             case "null":
@@ -208,7 +225,7 @@ internal sealed partial class RuleParser
     private FormatException Odd(string what) => new($"the rule '{_text}' has {what}: this server evaluates only a part of CEL");
 
     [GeneratedRegex("""
-        "(?:[^"\\]|\\.)*" | '(?:[^'\\]|\\.)*' | \d+(?:\.\d+)? | [A-Za-z_]\w* | == | != | <= | >= | && | \|\| | [-!<>?:.,()\[\]]
+        "(?:[^"\\]|\\.)*" | '(?:[^'\\]|\\.)*' | \d+(?:\.\d+)? | [A-Za-z_]\w* | == | != | <= | >= | && | \|\| | [-+!<>?:.,()\[\]]
         """, RegexOptions.IgnorePatternWhitespace)]
     private static partial Regex Token();
 
