@@ -38,6 +38,7 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
     private readonly KnownPods _knownPods;
     private readonly NodeProjection _projection;
     private readonly ILogger _log;
+    private readonly TimeProvider _time;
     private readonly LoggedDrops _loggedDrops;
     private readonly ReceivedPolicies _policies;
     private readonly PolicyObjects _objects;
@@ -62,7 +63,7 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
         IPeerSource? peerSource, WorkQueues queues, ILoggerFactory loggers, Func<double> jitter)
     {
         (_knownPods, _projection, _log) = (pods, projection, loggers.CreateLogger<PolicyFollower>());
-        var (node, time) = (options.NodeName, queues.Time);
+        var (node, time) = (options.NodeName, _time = queues.Time);
         _queue = queues.Create(s_queueOptions, _log);
         _loggedDrops = options.Policy.LoggedDrops;
         _journal = CreateWriter(host, projection, node);
@@ -133,11 +134,14 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
             return null;
         await _admission.AdmitAsync(pod, cancellationToken);
         _gate.Recheck();
-        if (!_writer.HasBacklog)
-            return null;
-        var journalled = _writer.WaitForPodAsync(pod, cancellationToken);
-        _queue.Retry();
-        return await journalled is { } fault ? $"the pod's policy rules can't be journalled: {fault}" : null;
+        if (_writer.HasBacklog)
+        {
+            var journalled = _writer.WaitForPodAsync(pod, cancellationToken);
+            _queue.Retry();
+            if (await journalled is { } fault)
+                return $"the pod's policy rules can't be journalled: {fault}";
+        }
+        return await DeniedPeers.WaitAsync(pod, () => _journal.State, _time, cancellationToken);
     }
 
     /// <summary>Reports the journal position up to which ports and flows are reconciled.</summary>

@@ -22,13 +22,17 @@ internal sealed record PolicyStatusObject(ObjectMeta Metadata, PolicyStatus? Sta
         : new ObjectCondition(AcceptedType, "False", "Faulty", PolicyFaultReporter.FormatProblems(policy), at);
 
     /// <summary>Sets this condition and leaves all others alone.</summary>
-    public static ApiPatch Patch(ResourceKind kind, string name, ObjectCondition condition) => new ApiPatch.Apply(JsonSerializer.SerializeToUtf8Bytes(new JsonObject
+    public static ApiPatch Patch(ResourceKind kind, string name, ObjectCondition condition)
     {
-        ["apiVersion"] = kind.ApiVersion,
-        ["kind"] = kind.Kind,
-        ["metadata"] = new JsonObject { ["name"] = name },
-        ["status"] = new JsonObject { ["conditions"] = new JsonArray(JsonSerializer.SerializeToNode(condition, PolicyStatusJson.Default.ObjectCondition)) },
-    }, PolicyStatusJson.Default.JsonObject), "fabric", Force: true);
+        var applied = new JsonObject
+        {
+            ["apiVersion"] = kind.ApiVersion,
+            ["kind"] = kind.Kind,
+            ["metadata"] = new JsonObject { ["name"] = name },
+            ["status"] = new JsonObject { ["conditions"] = new JsonArray(JsonSerializer.SerializeToNode(condition, PolicyStatusJson.Default.ObjectCondition)) },
+        };
+        return new ApiPatch.Apply(JsonSerializer.SerializeToUtf8Bytes(applied, PolicyStatusJson.Default.JsonObject), "fabric", Force: true);
+    }
 }
 
 internal sealed record PolicyStatus(ImmutableArray<ObjectCondition>? Conditions = null);

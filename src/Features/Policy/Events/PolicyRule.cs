@@ -7,7 +7,7 @@ namespace Fabric.Policy;
 /// <summary>A rule of a policy, as a node applies it to its pods.</summary>
 /// <param name="Id">1 or more. It appears in flows and conntrack labels, so a rule keeps it for its lifetime, even across restarts.</param>
 /// <param name="Part">The rule's position in its object: <c>ingress[0]</c>. One rule of the object may compile to several of these.</param>
-/// <param name="Order">Within the tier, the lowest matching order decides. In <see cref="PolicyTier.NetworkPolicy"/>, Deny rules have -1 and all others 0.</param>
+/// <param name="Order">Within the tier, the lowest matching order decides. In <see cref="PolicyTier.NetworkPolicy"/>, it is -1 for Deny and else 0.</param>
 /// <param name="Network">The virtual network of a MultiNetworkPolicy; null: the default network.</param>
 /// <param name="Peers">The sets of peer addresses, any of which may match; null: all peers.</param>
 /// <param name="Ports">The destination's ports, any of which may match; null: every port of every protocol.</param>

@@ -20,7 +20,8 @@ internal sealed class RuleBlock : IEquatable<RuleBlock>
     {
         (_block, _hasNodes) = (block, attachments.IsEmpty);
         // Egress rules cover the nodes' gateway addresses too, or a pod could bypass an exception or a Deny rule. A plain allow rule need not.
-        _hasGateways = _hasNodes && rule.Direction == PolicyDirection.Egress && (rule.Tier != PolicyTier.NetworkPolicy || !block.Except.IsEmpty);
+        _hasGateways = _hasNodes && rule.Direction == PolicyDirection.Egress
+            && (rule is not { Tier: PolicyTier.NetworkPolicy, Action: PolicyAction.Accept } || !block.Except.IsEmpty);
         Name = _hasGateways ? $"to {block}" : _hasNodes ? $"{block}" : $"{block} on {string.Join(',', attachments)}";
     }
 

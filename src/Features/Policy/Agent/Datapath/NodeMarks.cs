@@ -4,7 +4,7 @@ using Fabric.Ovs.OpenFlow;
 
 namespace Fabric.Policy.Agent;
 
-/// <summary>Plans the flows that mark connections with nodes, which the <see cref="OutsideSets"/> must not match. All rules share one flow per address.</summary>
+/// <summary>Plans the flows that mark connections with nodes, which the <see cref="OutsideSets"/> must not match. Rules share these flows.</summary>
 /// <param name="podNetwork">Addresses in it need no flow, because those sets don't have them.</param>
 internal sealed class NodeMarks(ImmutableArray<Cidr> podNetwork)
 {
