@@ -111,7 +111,8 @@ public sealed partial class Redaction
         + @"|(?<==)[A-Za-z0-9_.-]+|(?<= (not)?in \()[A-Za-z0-9_.,-]+", RegexOptions.ExplicitCapture)]
     private static partial Regex SelectorValues();
 
-    [GeneratedRegex(@"\b(?<kind>Pod|Node|Namespace|Service|EndpointSlice|[A-Za-z]*NetworkPolicy) ((?<ns>[a-z0-9-]+)/)?(?<name>[a-z0-9]([a-z0-9.-]*[a-z0-9])?)",
+    [GeneratedRegex(@"\b(?<kind>Pod|Node|Namespace|Service|EndpointSlice|[A-Za-z]*(Network|Traffic)Policy) ((?<ns>[a-z0-9-]+)/)?"
+        + "(?<name>[a-z0-9]([a-z0-9.-]*[a-z0-9])?)",
         RegexOptions.ExplicitCapture)]
     private static partial Regex ObjectReferences();
 }

@@ -40,6 +40,6 @@ public sealed partial class LinkedText : ComponentBase
             : State.Link(Paths.Policies, (ViewState.SelectionParameter, $"{new Selection(Selection.Policy, $"{kind}/{name}")}"));
     }
 
-    [GeneratedRegex(@"\b(?:(?:[Pp]od|NetworkPolicy|MultiNetworkPolicy) [a-z0-9][a-z0-9.-]*/|ClusterNetworkPolicy )[a-z0-9.-]*[a-z0-9]")]
+    [GeneratedRegex(@"\b(?:(?:[Pp]od|(?:Network|MultiNetwork|Traffic)Policy) [a-z0-9][a-z0-9.-]*/|Cluster(?:Network|Traffic)Policy )[a-z0-9.-]*[a-z0-9]")]
     private static partial Regex ReferencePattern();
 }

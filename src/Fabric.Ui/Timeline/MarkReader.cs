@@ -28,9 +28,7 @@ internal static class MarkReader
     // Pod churn also causes policies-changed events, so only the reason text identifies a change to a policy object.
     private static readonly EventCriterion s_policies = new EventCriterion.All(
         EventNames.Named("policies-changed"),
-        new EventCriterion.Any(new EventCriterion.PayloadContains("\"because\":\"NetworkPolicy "),
-            new EventCriterion.PayloadContains("\"because\":\"ClusterNetworkPolicy "),
-            new EventCriterion.PayloadContains("\"because\":\"MultiNetworkPolicy ")));
+        new EventCriterion.Any([.. PolicyKinds.All.Select(kind => new EventCriterion.PayloadContains($"\"because\":\"{kind.Kind} "))]));
 
     private static readonly EventCriterion s_marked = new EventCriterion.Any([.. s_faultsAndRestarts, s_policies]);
 

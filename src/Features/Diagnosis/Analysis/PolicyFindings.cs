@@ -40,7 +40,7 @@ internal sealed class PolicyFindings(EvidenceSource source, IReadOnlyDictionary<
         [
             .. verdict.NearMisses.Select(rule => $"{rule}."),
             peer is not null && period.IsOpen && verdict.NearMisses.Any(rule => !rule.IsPortMismatch)
-                ? $"{peerEnd} has the labels {Format(peer.Labels)}."
+                ? $"{peerEnd} has the labels {Format(peer.Labels.Remove(PodInfo.ServiceAccountKey))}{ServiceAccountOf(peer, verdict)}."
                 : null,
             leg is not null && leg.Port != route.Port && PolicyRemedies.RuleWithServicePort(route, verdict) is not null
                 ? $"Policies see the endpoint's port {leg.Port}, and not the Service's port {route.Port}."
@@ -71,6 +71,11 @@ internal sealed class PolicyFindings(EvidenceSource source, IReadOnlyDictionary<
                 .GroupBy(change => change.Object, (_, changes) => changes.MaxBy(change => change.At)!).OrderBy(change => change.At),
         ];
     }
+
+    /// <summary>Names the peer's service account if a rule that nearly matched selects by one.</summary>
+    private static string? ServiceAccountOf(PodInfo peer, PolicyVerdict verdict) =>
+        verdict.NearMisses.Any(rule => rule.Peers.Contains(PodInfo.ServiceAccountKey, StringComparison.Ordinal))
+        && peer.Labels.TryGetValue(PodInfo.ServiceAccountKey, out var account) ? $", and the service account {account}" : null;
 
     private static string Format(IEnumerable<KeyValuePair<string, string>> labels) => DiagnosisText.List(labels.Select(label => $"{label.Key}={label.Value}"));
 

@@ -6,7 +6,7 @@ using Fabric.Services;
 
 namespace Fabric.Diagnosis;
 
-/// <summary>Writes the NetworkPolicies that allow one denied connection and nothing else, as a command that can be pasted.</summary>
+/// <summary>Writes the policies that allow one denied connection and nothing else, as a command that can be pasted.</summary>
 /// <param name="labelsOf">A pod's labels, by its node and NAMESPACE/NAME; null if they are not known.</param>
 /// <remarks>A route is one client's connections to the destination. It has a leg for each target pod or endpoint.</remarks>
 internal sealed class PolicyRemedies(Func<NodeName?, string?, PodInfo?> labelsOf)
@@ -23,6 +23,8 @@ internal sealed class PolicyRemedies(Func<NodeName?, string?, PodInfo?> labelsOf
     public Remedy Suggest(ClientRoute route, Leg? leg, PacketOutcome.Dropped dropped, PolicyVerdict? targetDenial, NodeName? clientHost)
     {
         var verdict = dropped.PolicyVerdict!;
+        if (verdict is { Outcome: PolicyOutcome.Denied, Rule: { Tier: PolicyTier.NetworkPolicy } denying })
+            return Combine([new Step(verdict.Remedy!, Edit: EditCommand(denying.Policy))]);
         if (verdict.Direction == PolicyDirection.Ingress && (clientHost is not null || verdict.Connection.Source != route.Source))
             return ForNodeAddress(route, verdict, labelsOf(dropped.Node.Name, verdict.Pod.Key), clientHost);
         var first = StepFor(route, leg, dropped);
@@ -34,10 +36,10 @@ internal sealed class PolicyRemedies(Func<NodeName?, string?, PodInfo?> labelsOf
     /// <summary>The remedy if policies see a node's address: the client is on the host network, or a node masquerades it.</summary>
     private static Remedy ForNodeAddress(ClientRoute route, PolicyVerdict verdict, PodInfo? pod, NodeName? clientHost)
     {
-        if (RuleWithServicePort(route, verdict) is { Policy: { Kind: "NetworkPolicy" } policy } rule)
+        if (RuleWithServicePort(route, verdict) is { Policy: { Kind: "NetworkPolicy" or "TrafficPolicy" } policy } rule)
         {
             return new Remedy($"In {rule}, replace the Service's port {route.Port} with the target port {verdict.Connection.Port}:",
-                $"kubectl edit networkpolicy {DiagnosisText.KubectlArgs($"{policy.Namespace}/{policy.Name}")}");
+                EditCommand(policy));
         }
         if (clientHost is null && AvoidMasquerading(route) is { } remedy)
             return remedy;
@@ -69,6 +71,9 @@ internal sealed class PolicyRemedies(Func<NodeName?, string?, PodInfo?> labelsOf
             + "Only nodes with an endpoint then accept external connections:",
             ServiceFindings.PatchCommand(service.Key, """[{"op": "add", "path": "/spec/externalTrafficPolicy", "value": "Local"}]"""));
     }
+
+    private static string EditCommand(PolicyRef policy) => $"kubectl edit {policy.Kind.ToLowerInvariant()} "
+        + (policy.Namespace is null ? DiagnosisText.ShellQuote(policy.Name) : DiagnosisText.KubectlArgs($"{policy.Namespace}/{policy.Name}"));
 
     private static Remedy Combine(Step[] steps)
     {
@@ -110,10 +115,7 @@ internal sealed class PolicyRemedies(Func<NodeName?, string?, PodInfo?> labelsOf
         if (pod is null || peer is null && isPodPeer)
             return new Step(verdict.Remedy ?? "");
         if (PolicyRemedy.ForDenyRule(verdict, peer) is { } exception)
-        {
-            return new Step(exception,
-                Edit: $"kubectl edit {verdict.Rule!.Policy.Kind.ToLowerInvariant()} {DiagnosisText.ShellQuote(verdict.Rule.Policy.Name)}");
-        }
+            return new Step(exception, Edit: EditCommand(verdict.Rule!.Policy));
         return new Step(PolicyRemedy.ForPeer(verdict, peer) ?? "", ManifestOf(verdict, pod, peer, Workloads.FromPodName($"{peerEnd}")),
             Warning: PolicyRemedy.WarningFor(peer));
     }
@@ -129,17 +131,18 @@ internal sealed class PolicyRemedies(Func<NodeName?, string?, PodInfo?> labelsOf
         return new Step(advice, ManifestOf(verdict with { Connection = verdict.Connection with { Port = port } }, pod, endpoints, service.Key));
     }
 
-    /// <returns>The lines; null if no further NetworkPolicy can allow the connection.</returns>
+    /// <returns>The lines; null if no further policy can allow the connection.</returns>
     private static string[]? ManifestOf(PolicyVerdict verdict, PodInfo pod, PodInfo? peer, string peerName)
     {
         if (PolicyRemedy.SpecFor(verdict, pod, peer) is not { } spec)
             return null;
-        var rawName = $"{Workloads.FromPodName(pod.Name)} {verdict.Direction} {peerName} {verdict.Connection.Service}";
+        var kind = PolicyRemedy.KindFor(verdict);
+        var rawName = $"{Workloads.FromPodName(pod.Name)} {verdict.Direction} {(verdict.IsToApiServer ? "api-server" : peerName)} {verdict.Connection.Service}";
         var name = string.Concat(rawName.Select(letter => char.IsAsciiLetterOrDigit(letter) ? char.ToLowerInvariant(letter) : '-').TakeLast(MaxNameLength))
             .Trim('-');
         string[] lines =
         [
-            "apiVersion: networking.k8s.io/v1", "kind: NetworkPolicy", $"metadata: {{name: {name}, namespace: \"{pod.Namespace}\"}}", "spec:",
+            $"apiVersion: {kind.ApiVersion}", $"kind: {kind.Kind}", $"metadata: {{name: {name}, namespace: \"{pod.Namespace}\"}}", "spec:",
             .. spec.Select(line => $"  {line}"),
         ];
         // Kubernetes has no such names or labels, and some shells' echo would expand their escape sequences into further lines of YAML.
@@ -147,7 +150,7 @@ internal sealed class PolicyRemedies(Func<NodeName?, string?, PodInfo?> labelsOf
     }
 
     /// <summary>The remedy for one end of the connection.</summary>
-    /// <param name="Advice">The text to show if there is no NetworkPolicy manifest.</param>
+    /// <param name="Advice">The text to show if there is no manifest.</param>
     /// <param name="Edit">The command that opens the policy which the advice is about.</param>
     /// <param name="Warning">What the manifest allows besides the connection.</param>
     private sealed record Step(string Advice, string[]? Manifest = null, string? Edit = null, string? Warning = null);

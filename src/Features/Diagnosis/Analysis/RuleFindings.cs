@@ -211,6 +211,7 @@ internal sealed class RuleFindings(EvidenceSource source, IReadOnlyDictionary<Pa
             return null;
         var isLaterStage = before.Direction == current.Direction
             ? before.Rule?.Tier == PolicyTier.Admin && current.Rule?.Tier != PolicyTier.Admin
+                || before.Rule?.Tier == PolicyTier.NetworkPolicy && current.Rule?.Tier is null or PolicyTier.Baseline
             : current.Direction == PolicyDirection.Ingress;
         return isLaterStage ? current : null;
     }

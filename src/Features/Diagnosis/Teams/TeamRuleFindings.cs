@@ -36,13 +36,15 @@ internal sealed class TeamRuleFindings(
 
         // Show other features' remedies and notes only if the team's pod is the sender, because they reveal the sender's DNS answers.
         var isSender = verdict.Direction == PolicyDirection.Egress && !exchange.HasArrived;
-        var visibleDrop = isSender ? dropped : dropped with { Explanation = dropped.Explanation! with { Remedy = verdict.Remedy } };
+        // The peers of a cluster-wide rule would reveal other namespaces' labels.
+        var ownRules = dropped.WithVerdict(verdict with { NearMisses = verdict.NearMisses.RemoveAll(miss => miss.Rule.Policy.Namespace is null) });
+        var visibleDrop = isSender ? ownRules : ownRules with { Explanation = ownRules.Explanation! with { Remedy = verdict.Remedy } };
         var notes = isSender ? await ITraceStep.CollectNotesAsync(exchange, histories, last, cancellationToken) : [];
         var finding = policies.Describe(route, leg, period, visibleDrop, chain, targetDenial?.Pod.Namespace == team.Namespace ? targetDenial : null);
         return finding with
         {
             Evidence = [.. finding.Evidence, .. notes.Select(DiagnosisText.Sentence)],
-            Remedy = verdict.Outcome == PolicyOutcome.NoRule ? finding.Remedy : TeamRouteFilter.AdminReferral,
+            Remedy = verdict.Outcome == PolicyOutcome.NoRule || verdict.Rule?.Policy.Namespace is not null ? finding.Remedy : TeamRouteFilter.AdminReferral,
         };
     }
 }

@@ -1,3 +1,4 @@
+using Fabric.Kubernetes;
 using Fabric.Kubernetes.Pods;
 using Fabric.Messages;
 
@@ -25,7 +26,9 @@ public static class PolicyRemedy
         return verdict.Outcome switch
         {
             PolicyOutcome.Closed => "wait until the agent has read the pod's labels from the Kubernetes API: fabric status says whether it answers",
-            PolicyOutcome.Denied or PolicyOutcome.NoRule when verdict.Connection.Port == 0 =>
+            PolicyOutcome.Denied when verdict.Rule?.Tier == PolicyTier.NetworkPolicy => NarrowDenyRule(verdict),
+            PolicyOutcome.NoRule when verdict.IsToApiServer => AddRule(verdict, RuleFor(verdict, null)!),
+            PolicyOutcome.Denied or PolicyOutcome.NoRule when verdict.Connection.Port == 0 && !NeedsRule(verdict) =>
                 $"a policy can't allow {verdict.Connection.Service} alone: a rule without ports allows all traffic {PeerField(verdict)} its peers",
             PolicyOutcome.Denied => $"put a rule that accepts {traffic} for pod {verdict.Pod.Key} before {verdict.Rule}; {selectorHint}",
             PolicyOutcome.NoRule => $"add a separate rule for {traffic} to {DescribePolicy(verdict)}; {selectorHint}",
@@ -40,25 +43,31 @@ public static class PolicyRemedy
         if (!NeedsRule(verdict) || verdict.Service is not null)
             return For(verdict);
         return RuleFor(verdict, peer) is { } rule
-            ? $"add this {EnumNames.Of(verdict.Direction)} rule to {DescribePolicy(verdict)}: {rule}{(WarningFor(peer) is { } warning ? $" ({warning})" : "")}"
+            ? $"{AddRule(verdict, rule)}{(WarningFor(peer) is { } warning ? $" ({warning})" : "")}"
             : $"give pod {peer!.Namespace}/{peer.Name} a label that a rule can select it by";
     }
 
-    /// <summary>The remedy for a cluster-wide Deny rule. An exception affects all subjects of that policy, so its administrator must decide.</summary>
+    /// <summary>The remedy for a Deny rule. An exception affects all subjects of that policy, so its administrator must decide.</summary>
     /// <returns>Null for other denials, or if the peer has no stable label.</returns>
     public static string? ForDenyRule(PolicyVerdict verdict, PodInfo? peer) =>
-        verdict is { Outcome: PolicyOutcome.Denied, Connection.Port: > 0 } && peer is not null && Workloads.SelectorOf(peer.Labels) is { } labels
+        verdict is { Outcome: PolicyOutcome.Denied, Rule.Tier: PolicyTier.NetworkPolicy } ? NarrowDenyRule(verdict)
+        : verdict is { Outcome: PolicyOutcome.Denied, Connection.Port: > 0 } && peer is not null && Workloads.SelectorOf(peer.Labels) is { } labels
             ? $"before {verdict.Rule}, put a rule that accepts only {verdict.Connection.Service} {PeerField(verdict)} pods {labels} in namespace "
                 + $"{peer.Namespace}. It will apply to all pods that the policy selects"
             : null;
 
-    /// <summary>The <c>spec</c> of an additional NetworkPolicy that allows the connection, as lines of YAML.</summary>
+    /// <summary>The kind of policy that can allow the connection. Only a TrafficPolicy has ICMP, and follows the API server's addresses.</summary>
+    public static ResourceKind KindFor(PolicyVerdict verdict) => verdict.Pod.Network is not null ? MultiNetworkPolicyObject.Resource
+        : verdict.IsToApiServer || verdict.Connection.IsIcmp ? TrafficPolicyObject.Resource
+        : NetworkPolicyObject.Resource;
+
+    /// <summary>The <c>spec</c> of an additional policy (see <see cref="KindFor"/>) that allows the connection, as lines of YAML.</summary>
     /// <param name="pod">The pod whose policies deny it.</param>
     /// <param name="peer">Null if the peer is not a pod.</param>
     /// <returns>Null if no such policy can allow it, or if a pod has no stable label.</returns>
     public static string[]? SpecFor(PolicyVerdict verdict, PodInfo pod, PodInfo? peer) =>
         NeedsRule(verdict) && verdict.Pod.Network is null && Workloads.SelectorOf(pod.Labels) is { } labels && RuleFor(verdict, peer) is { } rule
-            ? [$"podSelector: {MatchLabels(labels)}", $"policyTypes: [{verdict.Direction}]", $"{EnumNames.Of(verdict.Direction)}: [{rule}]"]
+            ? [$"podSelector: {MatchLabels(labels)}", IsolationOf(verdict), $"{EnumNames.Of(verdict.Direction)}: [{rule}]"]
             : null;
 
     /// <summary>The remedy for a target that the pod has resolved by these names.</summary>
@@ -66,7 +75,7 @@ public static class PolicyRemedy
     {
         var entries = string.Join(", ", domains.Where(DomainPattern.IsName)
             .Select(name => DomainEntry(name, verdict.Connection.Protocol, verdict.Connection.Port)));
-        return NeedsRule(verdict) && verdict.Direction == PolicyDirection.Egress && entries.Length > 0
+        return NeedsRule(verdict) && verdict is { Direction: PolicyDirection.Egress, Connection.Port: > 0, IsToApiServer: false } && entries.Length > 0
             ? $"add {entries} to the annotation {PolicyReader.EgressDomains} of {DescribePolicy(verdict)}"
             : For(verdict);
     }
@@ -80,11 +89,27 @@ public static class PolicyRemedy
     public static string DomainEntry(string name, byte protocol, ushort port) =>
         $"{name}:{port}{(protocol == PortRange.Tcp ? "" : $"/{PortRange.All(protocol)}")}";
 
+    /// <summary>A protocol as manifests name it.</summary>
+    public static string ProtocolName(byte protocol) => protocol == PortRange.Icmpv6 ? "ICMPv6" : PortRange.All(protocol).ToString().ToUpperInvariant();
+
+    private static string AddRule(PolicyVerdict verdict, string rule) =>
+        $"add this {EnumNames.Of(verdict.Direction)} rule to {DescribePolicy(verdict)}: {rule}";
+
+    private static string NarrowDenyRule(PolicyVerdict verdict) =>
+        $"narrow the pods, peers or ports of {verdict.Rule}, because no rule of a NetworkPolicy or TrafficPolicy can allow what it denies";
+
+    private static string IsolationOf(PolicyVerdict verdict) =>
+        KindFor(verdict) == TrafficPolicyObject.Resource ? "isolate: []" : $"policyTypes: [{verdict.Direction}]";
+
     /// <returns>Null if the peer has no stable label.</returns>
     private static string? RuleFor(PolicyVerdict verdict, PodInfo? peer)
     {
         var selector = $"ipBlock: {{cidr: \"{new Cidr(PeerOf(verdict), PeerOf(verdict).Width)}\"}}";
-        if (peer is { Name: "" })
+        if (verdict.IsToApiServer)
+        {
+            selector = "apiServer: {}";
+        }
+        else if (peer is { Name: "" })
         {
             selector = NamespaceSelector(peer);
         }
@@ -96,16 +121,18 @@ public static class PolicyRemedy
             if (peer.Namespace != verdict.Pod.Namespace)
                 selector += $", {NamespaceSelector(peer)}";
         }
-        var port = $"protocol: {PortRange.All(verdict.Connection.Protocol).ToString().ToUpperInvariant()}, port: {verdict.Connection.Port}";
+        var (protocol, field) = (ProtocolName(verdict.Connection.Protocol), verdict.Connection.IsIcmp ? "type" : "port");
+        var port = $"protocol: {protocol}, {field}: {verdict.Connection.PortOrType}";
         return $"{{{PeerField(verdict)}: [{{{selector}}}], ports: [{{{port}}}]}}";
     }
 
     private static string NamespaceSelector(PodInfo peer) => $"namespaceSelector: {MatchLabels($"kubernetes.io/metadata.name={peer.Namespace}")}";
 
-    private static bool NeedsRule(PolicyVerdict verdict) => verdict is { Outcome: PolicyOutcome.NoRule, Connection.Port: > 0 };
+    private static bool NeedsRule(PolicyVerdict verdict) =>
+        verdict is { Outcome: PolicyOutcome.NoRule } and ({ Connection.Port: > 0 } or { Connection.IsIcmp: true, Pod.Network: null });
 
     private static string DescribePolicy(PolicyVerdict verdict) =>
-        $"a {(verdict.Pod.Network is null ? "NetworkPolicy" : "MultiNetworkPolicy")} that selects only the workload of pod {verdict.Pod.Key}";
+        $"a {KindFor(verdict).Kind} that selects only the workload of pod {verdict.Pod.Key}";
 
     private static string PeerField(PolicyVerdict verdict) => verdict.Direction == PolicyDirection.Ingress ? "from" : "to";
 

@@ -16,11 +16,14 @@ public sealed record PolicyVerdict(
 
     public bool IsAllowed => Outcome is PolicyOutcome.NotSelected or PolicyOutcome.Accepted;
 
-    /// <summary>The NetworkPolicies that isolate the pod in this direction, including those without rules.</summary>
+    /// <summary>The policies that isolate the pod in this direction, including those without rules.</summary>
     public ImmutableArray<PolicyRef> IsolatingPolicies { get; init; } = [];
 
     /// <summary>The pod's original destination, if that is a Service that forwards to the target of <see cref="Connection"/>; otherwise null.</summary>
     public ConnectionTuple? Service { get; init; }
+
+    /// <summary>Whether a denied egress connection is known to go to the API server.</summary>
+    public bool IsToApiServer { get; init; }
 
     /// <summary>The reason for the verdict, worded to follow "dropped: ".</summary>
     public string Reason => Service is { } service

@@ -65,8 +65,16 @@ public sealed class ServiceEvaluator(PolicyEvaluator evaluator, ImmutableArray<I
     }
 
     /// <summary>Evaluates any connection. Those that are not to a Service go to <see cref="PolicyEvaluator.Evaluate"/>.</summary>
-    public PolicyVerdict Evaluate(PodPolicies pod, PolicyDirection direction, ConnectionTuple connection) =>
-        (direction == PolicyDirection.Egress ? EvaluateService(pod, connection) : null) ?? evaluator.Evaluate(pod, direction, connection);
+    public PolicyVerdict Evaluate(PodPolicies pod, PolicyDirection direction, ConnectionTuple connection)
+    {
+        if (direction == PolicyDirection.Ingress)
+            return evaluator.Evaluate(pod, direction, connection);
+        var verdict = EvaluateService(pod, connection) ?? evaluator.Evaluate(pod, direction, connection);
+        return !verdict.IsAllowed && pod.Network is null && IsApiServer(verdict.Connection) ? verdict with { IsToApiServer = true } : verdict;
+    }
+
+    private bool IsApiServer(ConnectionTuple connection) => EffectiveCidrs(serviceCidrs, evaluator.State)
+        .Any(cidr => EndpointsIn(evaluator.State, ApiServerService.In(cidr)).Contains(TargetOf(connection)));
 
     /// <returns>Null if the connection is not to a Service.</returns>
     private PolicyVerdict? EvaluateService(PodPolicies pod, ConnectionTuple connection)

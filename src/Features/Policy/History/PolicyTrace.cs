@@ -41,7 +41,9 @@ internal sealed class PolicyTrace : ITraceStep
         var verdict = exchange.Fault is PacketOutcome.Dropped dropped ? dropped.PolicyVerdict
             : exchange.Packet?.Outcome is PacketOutcome.Delivered delivered
                 ? exchange.Ends?.EvaluatePolicies(delivered.Node.State, PolicyDirection.Ingress) : null;
-        return verdict?.Rule is { Tier: PolicyTier.Admin } rule ? $"{rule.Policy}" : null;
+        // A namespace can overrule the tier Baseline, but no other cluster-wide policy.
+        ImmutableArray<PolicyRef> deciding = verdict?.Rule is { Tier: not PolicyTier.Baseline } rule ? [rule.Policy] : verdict?.IsolatingPolicies ?? [];
+        return deciding.FirstOrDefault(policy => policy.Namespace is null)?.ToString();
     }
 }
 
@@ -61,6 +63,10 @@ public static class PolicyProperties
     {
         /// <summary>The policy verdict that caused the drop; null if no policy did.</summary>
         public PolicyVerdict? PolicyVerdict => (dropped.Explanation as PolicyDrop)?.PolicyVerdict;
+
+        /// <summary>The same drop by a policy, with other details of its verdict.</summary>
+        public PacketOutcome.Dropped WithVerdict(PolicyVerdict verdict) =>
+            dropped with { Explanation = (PolicyDrop)dropped.Explanation! with { PolicyVerdict = verdict } };
     }
 }
 

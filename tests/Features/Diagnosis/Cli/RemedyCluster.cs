@@ -39,6 +39,9 @@ public sealed class RemedyCluster : IDisposable
         {
             server.Apply($"---\n{Objects}");
             server.Apply("apiVersion: policy.networking.k8s.io/v1alpha2\nkind: ClusterNetworkPolicy\nmetadata: {name: lockdown}");
+            server.Kubectl("apply", "-f", Path.Combine(LabCheckout.Root, "k8s", "base", "crds", "trafficpolicies.yaml"));
+            server.Kubectl("wait", "--for=condition=Established", "crd", "--all");
+            server.Apply("apiVersion: fabric.cni.dev/v1alpha1\nkind: TrafficPolicy\nmetadata: {name: block, namespace: shop}\nspec: {podSelector: {}}");
             _hasObjects = true;
         }
         var type = service.Addresses.Any(address => address.Kind == ServiceAddressKind.LoadBalancer) ? "LoadBalancer"

@@ -33,6 +33,9 @@ public sealed partial class RemedyCommandTests(RemedyCluster cluster) : Workload
         ["rule with the Service's port"] = ("kubectl edit networkpolicy", t => t.DenyMasqueradedAsync(t.NodeA.Vtep, Allow("tcp/80"))),
         ["Deny rule"] = ("kubectl edit clusternetworkpolicy", t => t.DenyAsync(DbService, s_direct,
             SamplePolicies.Rule(1, SamplePolicies.Lockdown, "ingress[0]", PolicyTier.Admin, 1000, PolicyAction.Deny, null, null))),
+        ["Deny rule of a TrafficPolicy"] = ("kubectl edit trafficpolicy", t => t.DenyAsync(DbService, s_direct,
+            SamplePolicies.Rule(1, new("TrafficPolicy", "shop", "block"), "ingress[0]", PolicyTier.NetworkPolicy, -1, PolicyAction.Deny, null, null))),
+        ["denied ping"] = ("ports: [{protocol: ICMP, type: 8}]", t => t.DenyAsync(DbService, ["deploy/web", "sts/db", "--proto", "icmp"])),
         ["no local endpoint"] = ("/spec/internalTrafficPolicy", t => t.ServeAsync(DbService with { InternalPolicy = TrafficPolicy.Local }, s_viaService)),
         ["no endpoint at the node port"] =
             ("/spec/externalTrafficPolicy", t => t.ServeAsync(s_nodePort with { ExternalPolicy = TrafficPolicy.Local }, t.ViaNodePort)),
