@@ -101,7 +101,7 @@ public sealed class WhatIfRoutes(TimeProvider time, IChangeEvaluator? evaluator)
         if (deleted.IsEmpty && !objects.Any(proposed => EvaluatedKind.Named(proposed.Id.Kind)!.Role == KindRole.Policy))
         {
             throw new WhatIfException(
-                "there is no policy to test: send NetworkPolicies, ClusterNetworkPolicies or MultiNetworkPolicies, or name one to delete", "delete", "");
+                "there is no policy to test: send NetworkPolicies or policies of another kind that Fabric enforces, or name one to delete", "delete", "");
         }
         var result = await changes.TestPoliciesAsync(new ProposedChange(ns, objects, [], []), deleted, TeamOf(request), request.Aborted);
         await request.WriteAsync(result, WhatIfJson.Default.PolicyTestResult);

@@ -22,11 +22,15 @@ public sealed record EvaluatedKind(string Name, string Group, string Version, st
     public const string Deployment = nameof(Deployment), StatefulSet = nameof(StatefulSet), DaemonSet = nameof(DaemonSet), ReplicaSet = nameof(ReplicaSet),
         CronJob = nameof(CronJob), Job = nameof(Job), Pod = nameof(Pod), Service = nameof(Service), Namespace = nameof(Namespace);
 
+    public const string FabricGroup = "fabric.cni.dev";
+
     public static ImmutableArray<EvaluatedKind> All { get; } =
     [
         new("NetworkPolicy", "networking.k8s.io", "v1", "networkpolicies", KindRole.Policy, "netpol"),
         new("ClusterNetworkPolicy", "policy.networking.k8s.io", "v1alpha2", "clusternetworkpolicies", KindRole.Policy, "cnp", IsNamespaced: false),
         new("MultiNetworkPolicy", "k8s.cni.cncf.io", "v1beta1", "multi-networkpolicies", KindRole.Policy),
+        new("TrafficPolicy", FabricGroup, "v1alpha1", "trafficpolicies", KindRole.Policy, "fpolicy"),
+        new("ClusterTrafficPolicy", FabricGroup, "v1alpha1", "clustertrafficpolicies", KindRole.Policy, "fcpolicy", IsNamespaced: false),
         new(Namespace, "", "v1", "namespaces", KindRole.Namespace, "ns", IsNamespaced: false),
         new(Service, "", "v1", "services", KindRole.Service, "svc"),
         new("EndpointSlice", "discovery.k8s.io", "v1", "endpointslices", KindRole.EndpointSlice),
@@ -37,8 +41,8 @@ public sealed record EvaluatedKind(string Name, string Group, string Version, st
         new(CronJob, "batch", "v1", "cronjobs", KindRole.Workload, "cj"),
         new(Job, "batch", "v1", "jobs", KindRole.Workload),
         new(Pod, "", "v1", "pods", KindRole.Workload, "po"),
-        new("EgressAddress", "fabric.cni.dev", "v1alpha1", "egressaddresses", KindRole.EgressAddress, IsNamespaced: false),
-        new("PodIPPool", "fabric.cni.dev", "v1alpha1", "podippools", KindRole.Pool, IsNamespaced: false),
+        new("EgressAddress", FabricGroup, "v1alpha1", "egressaddresses", KindRole.EgressAddress, IsNamespaced: false),
+        new("PodIPPool", FabricGroup, "v1alpha1", "podippools", KindRole.Pool, IsNamespaced: false),
     ];
 
     public string ApiVersion => Group.Length == 0 ? Version : $"{Group}/{Version}";

@@ -15,7 +15,8 @@ public static class ObjectPruner
 
     private static readonly Shape s_container = Keep("name", "image", "restartPolicy").With("ports", Keep("name", "containerPort", "hostPort", "protocol"));
 
-    private static readonly Shape s_podSpec = Keep("hostNetwork").With("containers", s_container).With("initContainers", s_container);
+    private static readonly Shape s_podSpec = Keep("hostNetwork", "serviceAccountName")
+        .With("containers", s_container).With("initContainers", s_container);
 
     private static readonly Shape s_template = Keep().With("metadata", Keep("labels").With("annotations", s_annotations)).With("spec", s_podSpec);
 

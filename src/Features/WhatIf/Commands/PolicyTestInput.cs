@@ -19,7 +19,8 @@ internal sealed record PolicyTestInput(ImmutableArray<JsonElement> Objects, Immu
         {
             throw new CommandException(ExitCode.Usage, $"there is no policy in {string.Join(", ", names)}"
                 + (manifests.IsEmpty ? "" : $", only {string.Join(", ", manifests.Select(NameOf))}")
-                + $": write a NetworkPolicy, ClusterNetworkPolicy or MultiNetworkPolicy{(manifests.IsEmpty ? "" : ", or use fabric what-if")}");
+                + $": write a NetworkPolicy, ClusterNetworkPolicy, MultiNetworkPolicy, TrafficPolicy or ClusterTrafficPolicy"
+                + $"{(manifests.IsEmpty ? "" : ", or use fabric what-if")}");
         }
         return new PolicyTestInput([.. manifests.Where(m => m.Kind is not null).Select(m => ObjectPruner.Prune(m.Kind!, m.Json))],
             [.. manifests.Where(manifest => manifest.Kind is null).Select(NameOf)]);

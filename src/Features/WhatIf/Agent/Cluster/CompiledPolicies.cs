@@ -12,7 +12,7 @@ internal sealed class CompiledPolicies
     public CompiledPolicies(ObjectSet objects, IEnumerable<Pod> pods, IReadOnlyDictionary<string, NetworkName?> attachments, ClusterNodes nodes)
     {
         var compiler = new NodePolicies();
-        compiler.SetNodes(nodes.Layout.Peers);
+        compiler.SetNodes(nodes.Layout.Peers, nodes.Layout.ClusterCidrs);
         foreach (var (name, labels) in objects.Namespaces)
             compiler.SetNamespace(name, labels);
         foreach (var (attachment, network) in attachments)
@@ -24,9 +24,11 @@ internal sealed class CompiledPolicies
         foreach (var selector in compiler.PendingSelectors)
         {
             var selected = nodes.Objects.Values.Where(node => selector.NodeLabels?.Matches(nodes.LabelsOf(node.Metadata.Name)) == true);
-            compiler.SetMembers(selector, [.. selected.SelectMany(node => node.IpAddresses()).Select(address => StatePolicies.PeerAt(address))]);
+            var addresses = selector.IsApiServer ? objects.ApiServers : selected.SelectMany(node => node.IpAddresses());
+            compiler.SetMembers(selector, [.. addresses.Select(address => StatePolicies.PeerAt(address))]);
         }
         PodSelectors = compiler.FollowedSelectors.Where(selector => selector.Scope is not null).ToDictionary(selector => $"{selector}");
+        HostSets = [.. compiler.FollowedSelectors.Where(selector => selector.SelectsHosts).Select(selector => $"{selector}")];
         State = PolicyState.Empty.Apply(1, compiler.ChangeFrom(PolicyState.Empty, "predicted"));
     }
 
@@ -34,6 +36,9 @@ internal sealed class CompiledPolicies
 
     /// <summary>By the names of their sets.</summary>
     public Dictionary<string, PeerSelector> PodSelectors { get; }
+
+    /// <summary>The names of the sets of nodes and of the API server.</summary>
+    public HashSet<string> HostSets { get; }
 
     /// <returns>Null if no policy selects the pod.</returns>
     public PodPolicies? Of(Pod? pod, NetworkName? network) => pod is not null && _names.TryGetValue(pod.Variant, out var name)

@@ -43,7 +43,8 @@ internal sealed class LiveObjects
         foreach (var kind in EvaluatedKind.All.Where(kind => kind.Name is not (EvaluatedKind.Pod or EvaluatedKind.ReplicaSet or EvaluatedKind.Job)))
         {
             var query = kind.Role == KindRole.EndpointSlice ? s_manualSlices : ObjectQuery.All;
-            if (await TryAsync(() => ForEachAsync(ResourceOf(kind), query, raw => live.Add(kind, raw, named)), mayBeForbidden: kind.Role == KindRole.Workload))
+            var mayBeForbidden = kind is { Role: KindRole.Workload } or { Role: KindRole.Policy, Group: EvaluatedKind.FabricGroup };
+            if (await TryAsync(() => ForEachAsync(ResourceOf(kind), query, raw => live.Add(kind, raw, named)), mayBeForbidden))
                 live.ListedKinds.Add(kind.Name);
         }
         var pod = EvaluatedKind.Named(EvaluatedKind.Pod)!;
@@ -64,7 +65,7 @@ internal sealed class LiveObjects
     private static ResourceKind<RawObject> ResourceOf(EvaluatedKind kind) =>
         new(kind.Group, kind.Version, kind.Name, kind.Plural, kind.IsNamespaced, RawObjectJson.Default.RawObject);
 
-    /// <param name="mayBeForbidden">The role of an earlier release does not permit reading workloads.</param>
+    /// <param name="mayBeForbidden">The role of an earlier release does not permit reading workloads or TrafficPolicies.</param>
     /// <returns>False if the kind is not installed, or is forbidden.</returns>
     private static async Task<bool> TryAsync(Func<Task> read, bool mayBeForbidden = false)
     {

@@ -47,6 +47,8 @@ internal static class ObjectMerge
             SetStrategyDefaults((deployment["strategy"] ??= new JsonObject()).AsObject());
         if (kind.Name is EvaluatedKind.Deployment or EvaluatedKind.StatefulSet or EvaluatedKind.ReplicaSet && json["spec"] is JsonObject scaled)
             scaled["replicas"] ??= 1;
+        if (kind.Role == KindRole.Workload)
+            RemoveDefaultAccount(kind.TemplatePath.Append("spec").Aggregate<string, JsonObject?>(json, (parent, name) => parent?[name] as JsonObject));
         SetPortDefaults(json);
         return json;
     }
@@ -135,6 +137,13 @@ internal static class ObjectMerge
         }
         foreach (var limit in (string[])["maxSurge", "maxUnavailable"])
             (strategy["rollingUpdate"] ??= new JsonObject())[limit] ??= "25%";
+    }
+
+    /// <summary>The server sets it in a Pod, but not in a template.</summary>
+    private static void RemoveDefaultAccount(JsonObject? podSpec)
+    {
+        if ($"{podSpec?["serviceAccountName"]}" is "" or PodFactory.DefaultAccount)
+            podSpec?.Remove("serviceAccountName");
     }
 
     private static void SetPolicyDefaults(JsonObject spec)

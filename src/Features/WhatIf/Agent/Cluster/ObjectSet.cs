@@ -4,6 +4,7 @@ using Fabric.Egress.Agent;
 using Fabric.IpPools.Agent;
 using Fabric.Kubernetes;
 using Fabric.Kubernetes.Pods;
+using Fabric.Messages;
 using Fabric.Policy;
 
 namespace Fabric.WhatIf.Agent;
@@ -38,6 +39,11 @@ internal sealed class ObjectSet
         Egresses = EgressPreview.ByPrecedence(byRole[KindRole.EgressAddress].Select(entry => entry.Value.Deserialize(EgressAddressObject.Resource.Json)!));
         Pools = new PoolPreview(byRole[KindRole.Pool].Select(entry => entry.Value.Deserialize(PodIPPoolObject.Resource.Json)!));
     }
+
+    public static ObjectId ApiService { get; } = new(EvaluatedKind.Service, ApiServerService.Namespace, ApiServerService.Name);
+
+    public IEnumerable<IpAddress> ApiServers =>
+        (Services.GetValueOrDefault(ApiService)?.Slices ?? []).SelectMany(entry => ServiceReader.Read(entry.Slice)?.Addresses ?? []);
 
     public IReadOnlyDictionary<string, ImmutableSortedDictionary<string, string>> Namespaces => _namespaces;
 

@@ -12,6 +12,8 @@ namespace Fabric.WhatIf.Agent;
 /// <param name="nodes">Gives example addresses to pods that have none.</param>
 internal sealed class PodFactory(IReadOnlyDictionary<ObjectId, WorkloadSpec> workloads, IReadOnlySet<string> selectedKeys, ClusterNodes nodes)
 {
+    public const string DefaultAccount = "default";
+
     private const string HashLabel = "pod-template-hash", RevisionLabel = "controller-revision-hash";
 
     private static readonly ImmutableSortedDictionary<string, string> s_noLabels = ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal);
@@ -65,6 +67,7 @@ internal sealed class PodFactory(IReadOnlyDictionary<ObjectId, WorkloadSpec> wor
     public Pod FromTemplate(ObjectId owner, PodTemplate template, PodOrigin origin)
     {
         var labels = owner.Kind == EvaluatedKind.StatefulSet ? s_noLabels.Add("statefulset.kubernetes.io/pod-name", $"{owner.Name}-0") : s_noLabels;
+        labels = labels.Add(PodInfo.ServiceAccountKey, DefaultAccount);
         var blank = Create(new PodInfo(owner.Namespace!, owner.Name, labels, nodes.ExampleAddresses(null), []), owner.Name, null);
         return WithTemplate(blank with { Owner = owner, ControllerKind = owner.Kind }, null, template) with { Origin = origin };
     }
@@ -78,9 +81,13 @@ internal sealed class PodFactory(IReadOnlyDictionary<ObjectId, WorkloadSpec> wor
         // A sidecar that a webhook injects is in no template.
         var injected = old is null ? [] : pod.Ports.Except(PodInfoReader.DeclaredPorts(old.Spec));
         ports = [.. ports.Union(injected)];
+        var labels = pod.Labels.RemoveRange(replaced).SetItems(template.Metadata?.Labels ?? s_noLabels);
+        // A pod that has no service account is a static pod, and does not get the default one.
+        var account = template.Spec?.ServiceAccountName is { Length: > 0 } named ? named
+            : pod.Labels.ContainsKey(PodInfo.ServiceAccountKey) ? DefaultAccount : null;
         var info = pod.Info with
         {
-            Labels = pod.Labels.RemoveRange(replaced).SetItems(template.Metadata?.Labels ?? s_noLabels),
+            Labels = account is null ? labels : labels.SetItem(PodInfo.ServiceAccountKey, account),
             Ports = isHostNetwork ? [] : [.. ports.Where(port => port.Name.Length > 0)],
             IsHostNetwork = isHostNetwork,
             Addresses = isHostNetwork ? [] : pod.Info.Addresses.IsEmpty ? nodes.ExampleAddresses(pod.Node) : pod.Info.Addresses,

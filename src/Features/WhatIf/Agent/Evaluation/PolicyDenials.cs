@@ -60,6 +60,8 @@ internal sealed class PolicyDenials(TeamView? team)
                 ? $"set externalTrafficPolicy to Local, so that the policy sees the client's address; or {PolicyRemedy.ForPeer(denial, null)}"
                 : ForPeer(denial, leg.IsMasqueraded ? null : leg.Client.PolicyPod);
         }
+        if (request.Frontend?.Service == ObjectSet.ApiService)
+            return (denial with { IsToApiServer = true }).Remedy;
         var requested = RequestedTuples(request, leg, evaluator).Where(connection => connection.Target == request.Flow.RequestedAddress);
         if (!names.IsEmpty && denial.Outcome == PolicyOutcome.NoRule && requested.ToArray() is [var named, ..])
             return PolicyRemedy.ForDomains(evaluator.Evaluate(denial.Pod, PolicyDirection.Egress, named), names) ?? denial.Remedy;

@@ -8,7 +8,7 @@ internal static class Probes
 {
     public static ImmutableArray<PortRange> AllPorts { get; } = [PortRange.All(PortRange.Tcp), PortRange.All(PortRange.Udp), PortRange.All(PortRange.Sctp)];
 
-    /// <summary>All ports of all protocols, divided at the bounds of the named ones.</summary>
+    /// <summary>All ports of all protocols, divided at the bounds of the named ones. ICMP is tried only where a rule names it.</summary>
     public static ImmutableArray<PortRange> SplitPorts(IReadOnlyCollection<PortRange> named) =>
     [
         .. from all in AllPorts
@@ -16,6 +16,7 @@ internal static class Probes
                .Concat([all.First, all.Last + 1]).Distinct().Order().ToArray()
            from range in bounds.Zip(bounds.Skip(1))
            select new PortRange(all.Protocol, (ushort)range.First, (ushort)(range.Second - 1)),
+        .. named.Where(port => port.IsIcmp).Distinct(),
     ];
 
     /// <summary>Merges adjacent and overlapping ranges.</summary>

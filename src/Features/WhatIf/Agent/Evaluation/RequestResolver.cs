@@ -107,10 +107,9 @@ internal sealed class RequestResolver(Scenario scenario, ImmutableArray<NodeRequ
             return [];
         var resolving = requests.Where(request => request.Flow.Port == DnsPort || request.Frontend?.Port == DnsPort).Select(r => r.Client.Name).ToHashSet();
         // Client libraries find the API server through environment variables.
-        var apiServer = new ObjectId(EvaluatedKind.Service, "default", "kubernetes");
         return requests
             .Where(request => request.Client is { Pod: not null, Unknown: null } && request.Flow.Network is null && !resolving.Contains(request.Client.Name))
-            .Where(request => request.Recorded.Domains is not null || request.Frontend is { } frontend && frontend.Service != apiServer)
+            .Where(request => request.Recorded.Domains is not null || request.Frontend is { } frontend && frontend.Service != ObjectSet.ApiService)
             .Where(request => request.IsV6 == address.IsV6).DistinctBy(request => request.Client.Name).Select(LookupOf);
 
         Request LookupOf(Request request)

@@ -132,7 +132,7 @@ internal sealed class Router(ClusterState now, ClusterNodes nodes, string? team)
         foreach (var (peer, connection) in outgoing)
         {
             leg = leg with { Egress = state.Policies.Evaluate(client, PolicyDirection.Egress, peer, connection, network) };
-            // A NetworkPolicy can't keep a pod from its own node, but a ClusterNetworkPolicy can.
+            // A NetworkPolicy can't keep a pod from its own node, but a Deny rule can.
             var isToOwnNode = peer is { PolicyPod: null, Node: not null } && peer.Node == client.Node && network is null;
             if (leg.Egress is { IsAllowed: false } denial && !(denial.Outcome == PolicyOutcome.NoRule && isToOwnNode))
                 return leg with { Failure = Denied(denial) };

@@ -37,9 +37,16 @@ internal sealed class RuleOpenings(Scenario scenario, Stages stages, TeamView? t
     private static ImmutableArray<PortRange> PortsOf((PolicyRule Rule, PortRange? NamedPort) entry) =>
         entry.NamedPort is { } named ? [named] : entry.Rule.Ports ?? Probes.AllPorts;
 
-    private static ConnectionTuple ProbeOf(PolicyDirection direction, IpAddress peer, PortRange port) => direction == PolicyDirection.Ingress
-        ? new ConnectionTuple(peer, default, port.Protocol, port.Last)
-        : new ConnectionTuple(default, peer, port.Protocol, port.Last);
+    /// <summary>A ping stands for all ICMP types.</summary>
+    private static ConnectionTuple ProbeOf(PolicyDirection direction, IpAddress peer, PortRange port)
+    {
+        var (source, target) = direction == PolicyDirection.Ingress ? (peer, default(IpAddress)) : (default, peer);
+        var connection = new ConnectionTuple(source, target, port.Protocol, 0);
+        return port is { IsIcmp: true, IsAll: true } ? connection : connection.WithPortOrType(port.Last);
+    }
+
+    /// <summary>A set's name begins with "to" or "from" if the direction decides which addresses of nodes it has.</summary>
+    private static string WithoutDirection(string set) => set.Split(' ', 2) is ["to" or "from", var rest] ? rest : set;
 
     private static bool Covers(IEnumerable<PortRange> ranges, PortRange port) =>
         ranges.Any(range => range.Contains(port.Protocol, port.First) && range.Contains(port.Protocol, port.Last));
@@ -57,7 +64,7 @@ internal sealed class RuleOpenings(Scenario scenario, Stages stages, TeamView? t
         Opening[] toAnyPod = hasSameRules ? [] : [.. ToAnyPod(side)];
         PortRange[] openToAll = [.. toAnyPod.SelectMany(opening => opening.Ports)];
         var toPods = peers.GroupBy(peer => _pods.SignatureOf(peer, selectors)).SelectMany(alike => ToPods(side, [.. alike], openToAll));
-        return hasSameRules ? toPods : [.. toAnyPod, .. ToAddresses(side), .. ToNames(side), .. toPods];
+        return hasSameRules ? toPods : [.. toAnyPod, .. ToAddresses(side), .. ToHosts(side), .. ToNames(side), .. toPods];
     }
 
     private IEnumerable<Opening> ToAnyPod(Side side)
@@ -73,10 +80,23 @@ internal sealed class RuleOpenings(Scenario scenario, Stages stages, TeamView? t
         return Probes.ExternalAddresses(blocks, scenario.Nodes).SelectMany(address => OpenedPorts(side, null, [address]))
             .Select(opened => side.Opening(opened.Rule?.Peers is { } sets ? DescribeBlocks(sets) : "any address", null, opened.Ports, opened.Rule));
 
-        // The name of a block that covers the nodes' gateways begins with "to".
-        string DescribeBlocks(ImmutableArray<string> sets) => string.Join(", ", sets.Where(set => PodSelectorOf(set) is null)
-            .Select(set => set.StartsWith("to ", StringComparison.Ordinal) ? set["to ".Length..] : set));
+        string DescribeBlocks(ImmutableArray<string> sets) => string.Join(", ", sets.Where(set => PodSelectorOf(set) is null).Select(WithoutDirection));
     }
+
+    /// <summary>The nodes and API servers that a rule allows, or no longer denies. A few members stand for each set.</summary>
+    private IEnumerable<Opening> ToHosts(Side side) =>
+        from version in new (CompiledPolicies Compiled, PodPolicies? Pod, PolicyAction Action)[]
+        {
+            (Now.Compiled, side.Old, PolicyAction.Deny), (After.Compiled, side.New, PolicyAction.Accept),
+        }
+        from entry in version.Compiled.RulesOf(version.Pod, side.Direction)
+        where entry.Rule.Action == version.Action
+        from set in (entry.Rule.Peers ?? []).Where(version.Compiled.HostSets.Contains)
+        let addresses = version.Compiled.State.Sets[set].Select(member => member.Block.Network).Where(address => !IsInPodNetwork(address))
+        from opened in OpenedPorts(side, null, [.. addresses.Take(MaxNamedPeers)])
+        select side.Opening(WithoutDirection(set), null, opened.Ports, opened.Rule);
+
+    private bool IsInPodNetwork(IpAddress address) => scenario.Nodes.Layout.ClusterCidrs.Any(cidr => cidr.Contains(address));
 
     /// <summary>The new domain names, and for a team the new selectors beyond its namespace, which must not be resolved for it.</summary>
     private IEnumerable<Opening> ToNames(Side side)

@@ -8,7 +8,7 @@ internal static class ChangeRisk
 {
     private const string LabelPath = "metadata.labels.";
 
-    private static readonly string[][] s_policySelection = [["metadata", "annotations"], ["spec", "podSelector"], ["spec", "policyTypes"]];
+    private static readonly string[][] s_policySelection = [["metadata", "annotations"], ["spec", "podSelector"], ["spec", "serviceAccounts"]];
 
     private static readonly string[] s_directions = ["ingress", "egress"];
 
@@ -37,7 +37,8 @@ internal static class ChangeRisk
             KindRole.Workload => true,
             KindRole.EndpointSlice => false,
             KindRole.Namespace => labels.All(key => key is not null && !scenario.NamespaceKeys.Contains(key)),
-            KindRole.Policy when change.Kind.IsNamespaced => !isNewlyEnforced && OnlyAddsRules(before, after),
+            KindRole.Policy when change.Kind.IsNamespaced => !isNewlyEnforced && OnlyAddsAllowRules(before, after)
+                && IsolationOf(scenario.Now, change.Id) == IsolationOf(scenario.Proposed, change.Id),
             _ => !isNewlyEnforced && !labels.Contains(null),
         };
     }
@@ -49,10 +50,18 @@ internal static class ChangeRisk
         return !proposed.Policies.Keys.Any(other => other.Namespace is null || hasRules && other.Namespace == ns);
     }
 
-    /// <summary>Whether a NetworkPolicy keeps all its rules, for the same pods.</summary>
-    private static bool OnlyAddsRules(JsonElement before, JsonElement after) =>
+    /// <summary>A TrafficPolicy's first rule for a direction isolates it, unless the policy says otherwise.</summary>
+    private static (bool Ingress, bool Egress)? IsolationOf(ObjectSet objects, ObjectId id) =>
+        objects.Policies.TryGetValue(id, out var policy) ? (policy.IsolatesIngress, policy.IsolatesEgress) : null;
+
+    /// <summary>Whether a policy keeps all its rules, for the same pods, and gets no Deny rule.</summary>
+    private static bool OnlyAddsAllowRules(JsonElement before, JsonElement after) =>
         s_policySelection.All(path => JsonPaths.AreEqual(before.At(path), after.At(path)))
-        && s_directions.All(direction => RulesOf(before, direction).All(old => RulesOf(after, direction).Any(rule => JsonElement.DeepEquals(old, rule))));
+        && s_directions.All(direction => RulesOf(before, direction).All(old => HasRule(after, direction, old))
+            && RulesOf(after, direction).All(rule => rule.TextAt("action") is null or "Allow" || HasRule(before, direction, rule)));
+
+    private static bool HasRule(JsonElement policy, string direction, JsonElement rule) =>
+        RulesOf(policy, direction).Any(other => JsonElement.DeepEquals(rule, other));
 
     private static JsonElement[] RulesOf(JsonElement policy, string direction) =>
         policy.At("spec", direction) is { ValueKind: JsonValueKind.Array } rules ? [.. rules.EnumerateArray()] : [];

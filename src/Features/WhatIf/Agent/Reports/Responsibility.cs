@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Fabric.Diagnosis;
+using Fabric.Kubernetes.Pods;
 using Fabric.Policy;
 
 namespace Fabric.WhatIf.Agent;
@@ -57,7 +58,10 @@ internal sealed class Responsibility(Scenario scenario)
 
     /// <summary>The fields of a policy that decide about one direction, or one rule.</summary>
     private static string[] PathsOf(string part) =>
-        [$"spec.{part}", "spec.podSelector", "spec.subject", "spec.policyTypes", "spec.tier", "spec.priority", "annotations"];
+    [
+        $"spec.{part}", "spec.podSelector", "spec.namespaceSelector", "spec.serviceAccounts", "spec.subject", "spec.policyTypes", "spec.isolate", "spec.tier",
+        "spec.priority", "annotations",
+    ];
 
     private IEnumerable<ResponsibleField> OfDenial(PolicyVerdict denial, Leg before, Leg leg, ObjectId? service)
     {
@@ -73,6 +77,7 @@ internal sealed class Responsibility(Scenario scenario)
         [
             .. deciding.Concat(former is null ? [] : [former.Policy]).SelectMany(policy => FieldsOf(IdOf(policy), PathsOf(direction))),
             .. OfLabels(ends, selectors.Contains),
+            .. selectors.Contains(PodInfo.ServiceAccountKey) ? ends.SelectMany(pod => FieldsOf(pod?.Owner, "serviceAccountName")) : [],
             .. hasOtherTarget ? OfService(service, "selector", "ports", "externalTrafficPolicy") : [],
             .. former is { HasNamedPorts: true } || hasOtherTarget ? ends[2..].SelectMany(pod => FieldsOf(pod?.Owner, "ports")) : [],
             .. ends.SelectMany(pod => FieldsOf(pod?.Owner, "hostNetwork").Where(field => field.Change is not null)),

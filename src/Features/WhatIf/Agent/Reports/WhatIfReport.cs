@@ -36,7 +36,7 @@ internal sealed class WhatIfReport(Evaluation evaluation)
     }
 
     private static string Describe(IEnumerable<PortRange> ports) =>
-        Probes.JoinPorts(ports) is var joined && joined.SequenceEqual(Probes.AllPorts) ? "all ports" : string.Join(", ", joined);
+        Probes.JoinPorts(ports) is var joined && Probes.AllPorts.All(joined.Contains) ? "all ports" : string.Join(", ", joined);
 
     private string NameOf(Pod pod) => evaluation.Team?.NameOf(pod) ?? pod.Workload;
 
