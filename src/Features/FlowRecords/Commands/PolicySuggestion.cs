@@ -1,11 +1,13 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
+using Fabric.Kubernetes;
 using Fabric.Messages;
 using Fabric.Policy;
 
 namespace Fabric.FlowRecords;
 
 /// <summary>NetworkPolicies that allow the recorded traffic of a namespace's workloads, and deny all other traffic.</summary>
+/// <remarks>A workload also gets a TrafficPolicy if it needs the API server, nodes or ICMP.</remarks>
 /// <param name="Notes">Notes on where the policies allow more than the recorded traffic, or omit some of it.</param>
 internal sealed record PolicySuggestion(ImmutableArray<JsonObject> Policies, ImmutableArray<string> Notes)
 {
@@ -15,7 +17,7 @@ internal sealed record PolicySuggestion(ImmutableArray<JsonObject> Policies, Imm
     /// <summary>If more external clients use one port, it counts as public, and the rule allows all addresses.</summary>
     public const int MaxAddresses = 1000;
 
-    private const string NamespaceLabel = "kubernetes.io/metadata.name", AllPods = "";
+    private const string NamespaceLabel = "kubernetes.io/metadata.name", AllPods = "", ApiServerField = "apiServer", NodeField = "nodeSelector";
 
     /// <param name="isAudited">Whether the policies begin in audit mode.</param>
     /// <param name="pods">The cluster's pods with all their labels, as far as they are known.</param>
@@ -27,6 +29,7 @@ internal sealed record PolicySuggestion(ImmutableArray<JsonObject> Policies, Imm
         var selectors = new WorkloadSelectors(records.SelectMany(r => new[] { r.Flow.Source, r.Flow.Target }), pods);
         var sides = new List<PodFlow>();
         var flows = records.Select(r => r.Flow).Where(flow => flow.Lookup is null).Distinct();
+        var apiServers = flows.Where(translation.IsToApiService).Select(flow => (flow.Target.Address, flow.Port)).ToHashSet();
         foreach (var side in flows.SelectMany(flow => PodFlowsOf(flow, translation)).Where(side => side.Pod.Namespace == ns))
         {
             if (side.Flow.Verdict == TrafficVerdict.Denied)
@@ -38,15 +41,23 @@ internal sealed record PolicySuggestion(ImmutableArray<JsonObject> Policies, Imm
             else if (selectors.LabelsOf(side.Pod) is not { } labels)
                 notes.Add($"{side.Pod.WorkloadName} has no policy, because it has no label to select it by, or only ones that change between its pods");
             else
-                sides.Add(side with { Pod = side.Pod with { Labels = labels }, Peer = side.Peer with { Labels = LabelsOfPeer(side.Peer) } });
+                sides.Add(Resolve(side, labels));
         }
         var names = new HashSet<string>(StringComparer.Ordinal);
         ImmutableArray<JsonObject> policies =
         [
             .. sides.GroupBy(s => s.Pod.Labels!).OrderBy(workload => workload.Key, StringComparer.Ordinal)
-                .Select(workload => BuildPolicy(NameOf(workload, names), ns, workload, isAudited, selectors, notes)),
+                .SelectMany(workload => BuildPolicies(NameOf(workload, names), ns, workload, isAudited, selectors, notes)),
         ];
         return new PolicySuggestion(policies, [.. notes]);
+
+        PodFlow Resolve(PodFlow side, string labels) => side with
+        {
+            Pod = side.Pod with { Labels = labels }, Peer = side.Peer with { Labels = LabelsOfPeer(side.Peer) }, IsToApiServer = IsToApiServer(side),
+        };
+
+        bool IsToApiServer(PodFlow side) => side is { Direction: PolicyDirection.Egress, Flow.Protocol: PortRange.Tcp, Peer.Kind: not TrafficEndKind.Pod }
+            && apiServers.Contains((side.Peer.Address, side.Flow.Port));
 
         string? LabelsOfPeer(TrafficEnd peer) => isForTeam && peer.Namespace != ns ? AllPods : selectors.LabelsOf(peer);
     }
@@ -87,7 +98,7 @@ internal sealed record PolicySuggestion(ImmutableArray<JsonObject> Policies, Imm
         return Enumerable.Range(1, int.MaxValue - 1).Select(n => n == 1 ? name : $"{name}-{n}").First(taken.Add);
     }
 
-    private static JsonObject BuildPolicy(
+    private static IEnumerable<JsonObject> BuildPolicies(
         string name, string ns, IGrouping<string, PodFlow> workload, bool isAudited, WorkloadSelectors selectors, SortedSet<string> notes)
     {
         var metadata = new JsonObject { ["name"] = name, ["namespace"] = ns };
@@ -103,12 +114,22 @@ internal sealed record PolicySuggestion(ImmutableArray<JsonObject> Policies, Imm
         // A pod can always reach its own node and itself, and its node can always reach it.
         var needed = workload.Where(s => !(s.Peer.Kind == TrafficEndKind.Node && s.Peer.Node == s.Pod.Node && s.Flow.Service is null)
             && s.Peer.Address != s.Pod.Address).ToList();
-        foreach (var side in needed.Where(s => s.Flow.Port == 0))
+        foreach (var side in needed.Where(s => s is { Flow.Port: 0, IsIcmp: false }))
             notes.Add($"{name}: {side.Flow.PortName} with {side.Peer.WorkloadName} is omitted, because only a rule for all ports would allow it");
-        needed.RemoveAll(s => s.Flow.Port == 0);
-        foreach (var direction in needed.Where(s => !IsDomainOnly(s)).GroupBy(s => s.Direction).OrderBy(d => d.Key))
-            spec[EnumNames.Of(direction.Key)] = new JsonArray([.. BuildRules([.. direction], ns, Select, note => notes.Add($"{name}: {note}"))]);
-        return new JsonObject { ["apiVersion"] = "networking.k8s.io/v1", ["kind"] = "NetworkPolicy", ["metadata"] = metadata, ["spec"] = spec };
+        var byKind = needed.Where(s => (s.Flow.Port > 0 || s.IsIcmp) && !IsDomainOnly(s)).ToLookup(s => s.IsIcmp || s.HostField is not null);
+        if (byKind[true].Any())
+        {
+            var additions = new JsonObject { ["podSelector"] = Select(ns, workload.Key), ["isolate"] = new JsonArray() };
+            yield return Manifest(TrafficPolicyObject.Resource, new JsonObject { ["name"] = name, ["namespace"] = ns }, additions, byKind[true]);
+        }
+        yield return Manifest(NetworkPolicyObject.Resource, metadata, spec, byKind[false]);
+
+        JsonObject Manifest(ResourceKind kind, JsonObject meta, JsonObject fields, IEnumerable<PodFlow> sides)
+        {
+            foreach (var direction in sides.GroupBy(s => s.Direction).OrderBy(d => d.Key))
+                fields[EnumNames.Of(direction.Key)] = new JsonArray([.. BuildRules([.. direction], ns, Select, note => notes.Add($"{name}: {note}"))]);
+            return new JsonObject { ["apiVersion"] = kind.ApiVersion, ["kind"] = kind.Kind, ["metadata"] = meta, ["spec"] = fields };
+        }
 
         JsonObject Select(string inNamespace, string labels) => selectors.Select(inNamespace, labels, note => notes.Add(note));
     }
@@ -120,7 +141,7 @@ internal sealed record PolicySuggestion(ImmutableArray<JsonObject> Policies, Imm
     private static bool IsDomainOnly(PodFlow side) => side is { Flow.Service: null, Peer.Kind: TrafficEndKind.External } && HasDomainName(side);
 
     private static bool HasDomainName(PodFlow side) =>
-        side is { Direction: PolicyDirection.Egress, Flow.Port: > 0 } && side.Peer.QueriedNames.Any(DomainPattern.IsName);
+        side is { Direction: PolicyDirection.Egress, Flow.Port: > 0, IsToApiServer: false } && side.Peer.QueriedNames.Any(DomainPattern.IsName);
 
     /// <summary>The value of the annotation that allows domain names.</summary>
     private static string DomainsOf(IEnumerable<PodFlow> sides, Action<string> note)
@@ -149,8 +170,7 @@ internal sealed record PolicySuggestion(ImmutableArray<JsonObject> Policies, Imm
             yield return new JsonObject
             {
                 [sides[0].Direction == PolicyDirection.Ingress ? "from" : "to"] = new JsonArray([.. peers]),
-                ["ports"] = new JsonArray(
-                    [.. rule.First().Ports.Select(p => new JsonObject { ["protocol"] = ProtocolOf(p.Protocol), ["port"] = (int)p.Port })]),
+                ["ports"] = new JsonArray([.. rule.First().Ports.Select(p => PortOf(new ConnectionTuple(default, default, p.Protocol, p.Port)))]),
             };
         }
     }
@@ -168,7 +188,10 @@ internal sealed record PolicySuggestion(ImmutableArray<JsonObject> Policies, Imm
         }
         var pods = sides.Select(s => s.Peer).Where(end => end is { Namespace: not null, Labels: not null })
             .Select(end => new Peer(end.Namespace, end.Labels, null));
-        var addresses = sides.Select(s => s.Peer).Where(end => end.Kind != TrafficEndKind.Pod).Select(end => end.Address).Distinct().ToArray();
+        var hosts = sides.Where(s => s.HostField is not null).Select(s => new Peer(null, null, null, s.HostField));
+        if (sides.Any(s => s.HostField == NodeField))
+            note($"{sides[0].Flow.PortName} is allowed for all nodes, because pods move between them. Add labels to the nodeSelector to narrow it");
+        var addresses = sides.Where(s => s.HostField is null && s.Peer.Kind != TrafficEndKind.Pod).Select(s => s.Peer.Address).Distinct().ToArray();
         // A node aggregates addresses beyond its limit under the unspecified address.
         var areAggregated = addresses.Any(address => address.Bits == 0);
         var (isIngress, areMany) = (sides[0].Direction == PolicyDirection.Ingress, areAggregated || addresses.Length > AddressWarningThreshold);
@@ -195,18 +218,30 @@ internal sealed record PolicySuggestion(ImmutableArray<JsonObject> Policies, Imm
             note($"{sides[0].Flow.PortName} is allowed only to the recorded addresses, which may change. With --dns-records on, names are suggested instead");
         }
         var blocks = addresses.Where(address => isPublic || address.Bits != 0).Select(address => new Cidr(address, isPublic ? 0 : address.Width));
-        return pods.Concat(blocks.Select(block => new Peer(null, null, block))).Distinct();
+        return pods.Concat(hosts).Concat(blocks.Select(block => new Peer(null, null, block))).Distinct();
     }
 
-    private static string ProtocolOf(byte protocol) => protocol switch { PortRange.Tcp => "TCP", PortRange.Udp => "UDP", _ => "SCTP" };
+    /// <summary>Records have no ICMP types, so a rule allows pings.</summary>
+    private static JsonObject PortOf(ConnectionTuple port) =>
+        new() { ["protocol"] = PolicyRemedy.ProtocolName(port.Protocol), [port.IsIcmp ? "type" : "port"] = (int)port.PortOrType };
 
     /// <summary>A flow from the perspective of one of its pods.</summary>
-    private sealed record PodFlow(TrafficEnd Pod, TrafficEnd Peer, PolicyDirection Direction, TrafficFlow Flow, bool IsMasqueraded = false);
+    private sealed record PodFlow(TrafficEnd Pod, TrafficEnd Peer, PolicyDirection Direction, TrafficFlow Flow, bool IsMasqueraded = false)
+    {
+        public bool IsToApiServer { get; init; }
 
-    private sealed record Peer(string? Namespace, string? Labels, Cidr? Block)
+        public bool IsIcmp => Flow.Protocol is PortRange.Icmp or PortRange.Icmpv6;
+
+        /// <summary>The field of a TrafficPolicy that names the peer; null if a NetworkPolicy can.</summary>
+        public string? HostField => IsToApiServer ? ApiServerField : Peer.Kind == TrafficEndKind.Node ? NodeField : null;
+    }
+
+    private sealed record Peer(string? Namespace, string? Labels, Cidr? Block, string? HostField = null)
     {
         public JsonObject ToJson(string ownNamespace, Func<string, string, JsonObject> select)
         {
+            if (HostField is not null)
+                return new JsonObject { [HostField] = new JsonObject() };
             if (Block is { } block)
                 return new JsonObject { ["ipBlock"] = new JsonObject { ["cidr"] = $"{block}" } };
             var json = new JsonObject();

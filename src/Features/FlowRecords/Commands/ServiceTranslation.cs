@@ -18,6 +18,11 @@ internal sealed record ServiceTranslation(ImmutableArray<IpAddress> Gateways)
     public bool IsToExternalAddress(TrafficFlow flow) =>
         flow.Service?.Address is { } address && !ServiceCidrs.IsEmpty && !ServiceCidrs.Any(cidr => cidr.Contains(address));
 
+    /// <summary>Whether the client used the Service of the API server. With kube-proxy, a node may know only the Service's address.</summary>
+    public bool IsToApiService(TrafficFlow flow) => flow is { Service: { } service, Protocol: PortRange.Tcp, HasEndpoint: true }
+        && (service.Name == $"{ApiServerService.Namespace}/{ApiServerService.Name}"
+            || service.Name is null && ServiceCidrs.Any(cidr => ApiServerService.In(cidr).Block.Network == service.Address));
+
     /// <summary>Whether the client was masqueraded like an external one, or will be once it arrives at a node without the endpoint.</summary>
     public bool MayMasquerade(TrafficFlow flow) => Gateways.Contains(flow.TranslatedSource ?? flow.Source.Address)
         || flow is { Source.Kind: TrafficEndKind.External, Service.Name: { } service } && ClusterPolicyServices.Contains(service) && !IsToClusterIp(flow);

@@ -30,7 +30,7 @@ internal sealed class SuggestCommand(CommonOptions common)
 
     public Command Create()
     {
-        var command = new Command("suggest", "Writes NetworkPolicies that allow a namespace's recorded traffic and nothing else. It changes nothing.")
+        var command = new Command("suggest", "Writes policies that allow a namespace's recorded traffic and nothing else. It changes nothing.")
         {
             _namespace, _since, _audit,
         };

@@ -94,11 +94,37 @@ public sealed class PolicySuggestionTests
         Assert.Contains("share an address", Assert.Single(suggestion.Notes), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("default/kubernetes")]
+    [InlineData(null)]
+    public void The_api_server_nodes_and_pings_get_a_traffic_policy_beside_the_network_policy(string? service)
+    {
+        var node = new TrafficEnd(IpAddress.Parse("172.18.0.2"), TrafficEndKind.Node, B);
+        var toApi = new TrafficFlow(Web, node with { Domain = "kubernetes.default.svc.cluster.local" }, PortRange.Tcp, 6443)
+        {
+            Service = new TrafficService(service, IpAddress.Parse("10.96.0.1"), 443),
+        };
+
+        var suggestion = Suggest(toApi, new(Web, node, PortRange.Tcp, 9100), new(External("2001:db8::7"), Web, PortRange.Icmpv6, 0),
+            new(Web, External("192.0.2.1"), PortRange.Tcp, 443));
+
+        Assert.Equal(["TrafficPolicy", "NetworkPolicy"], suggestion.Policies.Select(policy => $"{policy["kind"]}"));
+        Assert.Equal("""{"podSelector":{"matchLabels":{"app":"web"}},"isolate":[],"""
+            + """
+                "ingress":[{"from":[{"ipBlock":{"cidr":"2001:db8::7/128"}}],"ports":[{"protocol":"ICMPv6","type":128}]}],
+                """ + """
+                "egress":[{"to":[{"apiServer":{}}],"ports":[{"protocol":"TCP","port":6443}]},
+                """ + """{"to":[{"nodeSelector":{}}],"ports":[{"protocol":"TCP","port":9100}]}]}""", suggestion.Policies[0]["spec"]!.ToJsonString());
+        Assert.Single(suggestion.Policies[1]["spec"]!["egress"]!.AsArray());
+        Assert.Null(suggestion.Policies[1]["metadata"]!["annotations"]);
+        Assert.StartsWith("web-observed: tcp/9100 is allowed for all nodes", Assert.Single(suggestion.Notes), StringComparison.Ordinal);
+    }
+
     [Fact]
     public void What_a_policy_cannot_say_is_named() => Assert.Collection(
-        Suggest(Direct with { Protocol = 1, Port = 0, Source = Web with { Labels = null } }, Direct with { Source = Web with { Labels = null } },
+        Suggest(Direct with { Protocol = 47, Port = 0, Source = Web with { Labels = null } }, Direct with { Source = Web with { Labels = null } },
             Direct with { Source = Db, Network = new NetworkName("blue") }).Notes,
-        note => Assert.StartsWith("db-observed: icmp with shop/web is omitted", note, StringComparison.Ordinal),
+        note => Assert.StartsWith("db-observed: 47 with shop/web is omitted", note, StringComparison.Ordinal),
         note => Assert.Equal("db-observed: shop/web has no stable label, so it is not allowed: give it one", note),
         note => Assert.StartsWith("shop/web has no policy", note, StringComparison.Ordinal),
         note => Assert.Contains("virtual network blue", note, StringComparison.Ordinal));
