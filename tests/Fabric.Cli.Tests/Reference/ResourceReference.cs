@@ -39,7 +39,7 @@ internal static class ResourceReference
         IsSelector(field) ? "label selector"
         : Find(field, "enum") is YamlSequenceNode values ? string.Join(" or ", values.Select(value => Markdown.Code($"{value}")))
         : Find(field, "items") is { } item ? $"list of {TypeOf(item)}s"
-        : $"{field["type"]}";
+        : $"{Find(field, "type") ?? "integer or string"}";
 
     private static IEnumerable<string> Limits(YamlNode field, bool isRequired)
     {
