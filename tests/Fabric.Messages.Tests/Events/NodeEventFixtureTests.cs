@@ -19,7 +19,7 @@ public sealed class NodeEventFixtureTests
         Assert.True(NodeEvents.Catalog.TryDecode(ManifestOf(name), Encoding.UTF8.GetBytes(stored), out var decoded));
         var sample = NodeEventSamples.All[name];
         Assert.Equal(sample.GetType(), decoded.GetType());
-        var level = s_released.Contains(ManifestOf(name)) ? FormatLevel.First : FormatLevel.Newest;
+        var level = s_released.Contains(ManifestOf(name)) ? FormatLevel.First : NodeEvents.Catalog.Find(ManifestOf(name))!.Level;
         var at = JsonNode.Parse(stored)!["hlc"] is { } hlc ? Hlc.Parse(hlc.GetValue<string>()) : default;
         Assert.Equal(ManifestOf(name), NodeEvents.Catalog.ManifestOf(decoded, level));
         AssertSameJson(stored, NodeEvents.Catalog.Encode(decoded, level, at));

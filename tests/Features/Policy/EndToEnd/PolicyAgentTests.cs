@@ -150,7 +150,8 @@ public sealed partial class PolicyAgentTests(PolicyLab lab) : IClassFixture<Poli
         await ChangesAsync(() => lab.PutNamespace("b"), reaches: false, "the namespace has lost it");
         await LabWait.UntilAsync(() => Task.FromResult(lab.Nodes.Count(WatchesPods) == 1), "one agent watches all pods for both", Long);
         var (leader, other) = WatchesPods(lab.First) ? (lab.First, lab.Second) : (lab.Second, lab.First);
-        var index = other.Namespace.Run("curl", "-sf", "--unix-socket", other.Options["admin-socket"], $"http://agent/v1/nodes/{leader.Lab.Name}/pod-index?format=1");
+        var url = $"http://agent/v1/nodes/{leader.Lab.Name}/pod-index?format=2";
+        var index = other.Namespace.Run("curl", "-sf", "--unix-socket", other.Options["admin-socket"], url);
         Assert.All([web, web2], pod => Assert.Contains($"\"{pod.Address}\"", index, StringComparison.Ordinal));
         await ChangesAsync(() => lab.PutNamespace("a"), reaches: true, "the other one is told of changes");
         lab.PutPolicy("");

@@ -30,22 +30,25 @@ internal sealed class PolicyEvaluator(NodeState state)
         var isIsolated = direction == PolicyDirection.Egress ? pod.IsEgressIsolated : pod.IsIngressIsolated;
         if (Decide(PolicyTier.Admin) is { } first && first != PolicyAction.Pass)
             return first == PolicyAction.Accept;
-        if (Decide(PolicyTier.NetworkPolicy) is not null)
-            return true;
+        if (Decide(PolicyTier.NetworkPolicy) is { } action)
+            return action == PolicyAction.Accept;
         return isIsolated ? withNode : Decide(PolicyTier.Baseline) != PolicyAction.Deny;
 
         PolicyAction? Decide(PolicyTier tier) => pod.Rules
             .Select(applied => (applied, Rule: state.Policies.Rules[applied.Rule]))
             .Where(r => r.Rule.Tier == tier && r.Rule.Direction == direction && Matches(r.Rule, r.applied, connection, other))
-            .OrderBy(r => r.Rule.Order).Select(r => (PolicyAction?)r.Rule.Action).FirstOrDefault();
+            .OrderBy(r => r.Rule.Order).ThenBy(r => r.Rule.Action != PolicyAction.Deny).Select(r => (PolicyAction?)r.Rule.Action).FirstOrDefault();
     }
 
     private bool Matches(PolicyRule rule, AppliedRule applied, ConnectionTuple connection, IpAddress other)
     {
         return IsPort(applied.Port) && (rule.Ports is not { } ports || ports.Any(p => IsPort(p)))
-            && (rule.Peers is not { } sets || sets.Any(set => state.Policies.Sets[set].Any(peer => peer.Block.Contains(other) && IsPort(peer.Port))));
+            && (rule.Peers is not { } sets || sets.Any(set => Has(set) && !(set.StartsWith("outside", StringComparison.Ordinal) && Has("from nodes"))));
 
-        bool IsPort(PortRange? port) => port?.Contains(connection.Protocol, connection.Port) != false;
+        bool Has(string set) => state.Policies.Sets[set].Any(peer => peer.Block.Contains(other) && IsPort(peer.Port));
+
+        // Every ICMP packet here is a ping.
+        bool IsPort(PortRange? port) => port?.Contains(connection.Protocol, connection.Protocol switch { 1 => 8, 58 => 128, _ => connection.Port }) != false;
     }
 
     private IReadOnlyCollection<PolicyPeer> EndpointsOf(ConnectionTuple connection)

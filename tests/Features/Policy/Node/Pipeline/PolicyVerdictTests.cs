@@ -78,10 +78,9 @@ public sealed class PolicyVerdictTests
         })
         {
             var port = state.Ports.Values.FirstOrDefault(p => p.Request!.Virtual?.Network == connection.Network && p.Addresses.Any(a => a.Address == own));
-            // Services and the node have flows of their own, and a NetworkPolicy with rules isolates its pods outside of these tests.
+            // Services and the node have flows of their own.
             if (port?.Request!.Pod is not { } pod || connection.Network is null && (node.Contains(other) || RandomPolicies.IsService(other))
-                || state.Policies.Pods.GetValueOrDefault(PodPolicies.KeyOf(pod.Namespace, pod.Name, connection.Network)) is not { } policies
-                || !(direction == PolicyDirection.Egress ? policies.IsEgressIsolated : policies.IsIngressIsolated))
+                || state.Policies.Pods.GetValueOrDefault(PodPolicies.KeyOf(pod.Namespace, pod.Name, connection.Network)) is not { } policies)
                 continue;
             var rule = new Fabric.Policy.PolicyEvaluator(state.Policies).Evaluate(policies, direction, asked)
                 is { Outcome: Fabric.Policy.PolicyOutcome.Accepted } ruling

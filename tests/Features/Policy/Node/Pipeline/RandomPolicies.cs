@@ -12,7 +12,11 @@ internal sealed class RandomPolicies(int seed)
 
     private static readonly string[] Pods = ["a", "b", "c"];
 
-    private static readonly string[] Sets = ["s0", "s1", "s2", "s3"];
+    private static readonly string[] Sets = ["s0", "s1", "s2", "outside s3"];
+
+    private static readonly string[] IcmpTypes = ["icmp", "icmp/8", "icmp/13", "icmp/0", "icmpv6", "icmpv6/128", "icmpv6/139"];
+
+    private static readonly string[] Nodes = ["198.51.100.9/32", "172.30.0.1/32", "2001:db8::1/128"];
 
     private static readonly string[] Blocks =
     [
@@ -28,6 +32,9 @@ internal sealed class RandomPolicies(int seed)
     private static readonly string[] Outside = ["198.51.100.9/32", "198.51.100.10/32", "203.0.113.1/32", "172.30.0.1/32"];
 
     private readonly Random _random = new(seed);
+
+    // For what only TrafficPolicies have. With a generator of its own, it leaves a seed's pods and rules as they are.
+    private readonly Random _forms = new(seed + 1000);
 
     internal static bool IsService(IpAddress address) => Cidr.Parse("10.96.0.0/12").Contains(address);
 
@@ -73,7 +80,9 @@ internal sealed class RandomPolicies(int seed)
         var (from, to) = One(2) ? (pod, Of(addresses)) : (Of(addresses), pod);
         if (!v6 && One(6))
             return new ConnectionTuple(null, pod, IpAddress.Parse("10.96.0.1"), Of<byte>(6, 6, 17), Of<ushort>(53, 80, 9000));
-        return new ConnectionTuple(One(4) ? Blue : null, from, to, protocol,
+        // Only the default network has outside peers, and nodes to tell from them.
+        var hasNode = Nodes.Any(node => Cidr.Parse(node).Contains(from) || Cidr.Parse(node).Contains(to));
+        return new ConnectionTuple(One(4) && !hasNode ? Blue : null, from, to, protocol,
             protocol is 1 or 58 ? (ushort)0 : Of<ushort>(53, 80, 7999, 8000, 8010, 8011, 9000, 9001, 65535));
     }
 
@@ -82,6 +91,8 @@ internal sealed class RandomPolicies(int seed)
         var sets = Sets.Where(_ => One(3)).Select(set => Changed(set, policies.Sets.GetValueOrDefault(set, []))).ToImmutableArray();
         // Every set exists from the first change on, as rules may name it.
         sets = [.. sets, .. Sets.Where(s => !policies.Sets.ContainsKey(s) && sets.All(c => c.Set != s)).Select(s => new PeerSetChanged(s, [], []))];
+        ImmutableArray<PolicyPeer> nodes = [.. Nodes.Where(_ => _forms.Next(2) == 0).Select(node => PolicyPeer.Parse(node))];
+        sets = sets.Add(PeerSetChanged.Between("from nodes", policies.Sets.GetValueOrDefault("from nodes", []), [.. nodes]));
         ImmutableArray<PolicyRule> rules = [.. Enumerable.Range(0, _random.Next(3)).Select(_ => Rule()).DistinctBy(r => r.Id)];
         var known = policies.Rules.Keys.Union(rules.Select(r => r.Id)).ToArray();
         ImmutableArray<AppliedRule> applied = [.. known.Where(_ => One(2)).Select(id => new AppliedRule(id, One(5) ? Port() : null))];
@@ -125,11 +136,15 @@ internal sealed class RandomPolicies(int seed)
         var id = (uint)(_random.Next(1, 8) + (One(2) ? 0 : 256));
         var tier = Of(PolicyTier.Admin, PolicyTier.NetworkPolicy, PolicyTier.NetworkPolicy, PolicyTier.Baseline);
         var isNetworkPolicy = tier == PolicyTier.NetworkPolicy;
+        var action = _forms.Next(3) == 0 ? PolicyAction.Deny : PolicyAction.Accept;
         return new PolicyRule(id, new PolicyRef(isNetworkPolicy ? "NetworkPolicy" : "ClusterNetworkPolicy", null, $"p{_random.Next(99)}"), "rules[0]",
             Of(PolicyDirection.Ingress, PolicyDirection.Egress), tier, isNetworkPolicy ? 0 : (int)id * (seed % 2 == 0 ? 1 : 1_000_000),
-            isNetworkPolicy ? PolicyAction.Accept : Of(PolicyAction.Accept, PolicyAction.Deny, PolicyAction.Pass), null,
-            One(3) ? null : [.. Sets.Where(_ => One(3))], One(2) ? null : [.. Enumerable.Range(0, _random.Next(3)).Select(_ => Port())]);
+            isNetworkPolicy ? action : Of(PolicyAction.Accept, PolicyAction.Deny, PolicyAction.Pass), null,
+            One(3) ? null : [.. Sets.Where(_ => One(3))],
+            One(2) ? null : [.. Enumerable.Range(0, _random.Next(3)).Select(_ => OrIcmp(Port()))]);
     }
+
+    private PortRange OrIcmp(PortRange port) => _forms.Next(3) == 0 ? PortRange.Parse(IcmpTypes[_forms.Next(IcmpTypes.Length)]) : port;
 
     private static IpAddress V4(int host) => IpAddress.Parse("10.244.1.0").Plus((UInt128)host);
 

@@ -10,7 +10,7 @@ namespace Fabric.Policy.Tests.Oracle;
 /// <param name="nodes">The nodes whose policies are of interest. The pods of the others are there too.</param>
 internal sealed class CompiledCluster(params IEnumerable<LabNode> nodes)
 {
-    private static readonly ImmutableArray<Cidr> PodBlocks = [Cidr.Parse("10.244.0.0/16"), Cidr.Parse("fd00:10:244::/48")];
+    public static readonly ImmutableArray<Cidr> PodBlocks = [Cidr.Parse("10.244.0.0/16"), Cidr.Parse("fd00:10:244::/48")];
 
     private readonly PeerIndex _peers = new();
     private readonly Dictionary<LabNode, CompiledNode> _nodes = nodes.ToDictionary(node => node, node => new CompiledNode(node));

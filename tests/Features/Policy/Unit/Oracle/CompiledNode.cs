@@ -95,7 +95,7 @@ internal sealed class CompiledNode(LabNode node, CompiledNode? before = null)
     {
         var policies = new NodePolicies();
         policies.SetNodes([.. LabNode.All.Select(node => new PeerNode(
-            [.. node.Addresses.Select(IpAddress.From)], [.. AddressesOf(node.Identity)], [.. AddressesOf(node.Gateway)]))]);
+            [.. node.Addresses.Select(IpAddress.From)], [.. AddressesOf(node.Identity)], [.. AddressesOf(node.Gateway)]))], CompiledCluster.PodBlocks);
         return policies;
 
         static IEnumerable<IpAddress> AddressesOf(Func<bool, IPAddress> of) => new[] { false, true }.Select(v6 => IpAddress.From(of(v6)));
@@ -112,7 +112,8 @@ internal sealed class CompiledNode(LabNode node, CompiledNode? before = null)
         // Alone, it has all that it names.
         var interfaces = new ApiObjects([pod]).Interfaces;
         var status = pod.Annotation("k8s.v1.cni.cncf.io/network-status") is { } text ? JsonNode.Parse(text)!.AsArray() : [];
-        return new PodInfo(pod.Namespace()!, pod.Name(), LabelsOf(pod), [.. interfaces.Select(i => IpAddress.From(i.Address))], PortsOf(pod))
+        var labels = LabelsOf(pod).Add(PodInfo.ServiceAccountKey, pod["spec"].Text("serviceAccountName") ?? "default");
+        return new PodInfo(pod.Namespace()!, pod.Name(), labels, [.. interfaces.Select(i => IpAddress.From(i.Address))], PortsOf(pod))
         {
             IsHostNetwork = onHost,
             Precedence = new AddressPrecedence(IsAttached: false, PodSight.IsLeaving(pod), default),
@@ -134,6 +135,8 @@ internal sealed class CompiledNode(LabNode node, CompiledNode? before = null)
         "NetworkPolicy" => PolicyReader.Read(o.Deserialize(NetworkPolicyObject.Resource.Json)!),
         "ClusterNetworkPolicy" => PolicyReader.Read(o.Deserialize(ClusterNetworkPolicyObject.Resource.Json)!),
         "MultiNetworkPolicy" => PolicyReader.Read(o.Deserialize(MultiNetworkPolicyObject.Resource.Json)!),
+        "TrafficPolicy" => PolicyReader.Read(o.Deserialize(TrafficPolicyObject.Resource.Json)!),
+        "ClusterTrafficPolicy" => PolicyReader.Read(o.Deserialize(ClusterTrafficPolicyObject.Resource.Json)!),
         var other => throw new ArgumentException($"{other} is no policy"),
     };
 }

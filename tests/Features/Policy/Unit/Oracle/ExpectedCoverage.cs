@@ -15,6 +15,14 @@ internal static class ExpectedCoverage
     [
         "service allowed", "service denied",
         .. from direction in new[] { "ingress", "egress" }
+           from outcome in new[] { "allowed", "denied" }
+           select $"{direction} {outcome} by TrafficPolicy",
+        .. from kind in new[] { "TrafficPolicy", "ClusterTrafficPolicy" }
+           from peers in new[] { "ingress.from", "egress.to" }
+           from peer in new[] { "apiServer={}", "nodeSelector", "outside={}", "outside.cidr", "serviceAccounts" }
+           select $"{kind} {peers}.{peer}",
+        "ClusterTrafficPolicy ingress.ports.type", "ClusterTrafficPolicy egress.ports.type",
+        .. from direction in new[] { "ingress", "egress" }
            from outcome in new[] { "allowed by Admin", "denied by Admin", "allowed by NetworkPolicy", "denied by NetworkPolicy", "allowed by Baseline", "denied by Baseline", "allowed by Default" }
            select $"{direction} {outcome}",
         .. new[] { "ingress.from", "egress.to" }.SelectMany(NetworkPolicyFields),

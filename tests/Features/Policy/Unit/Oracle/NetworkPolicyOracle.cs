@@ -73,7 +73,7 @@ internal static class NetworkPolicyOracle
             && LabelSelector.Selects(peer["podSelector"], pod.Labels());
     }
 
-    private static bool IsPort(JsonNode port, Side side)
+    public static bool IsPort(JsonNode port, Side side)
     {
         // protocol: TCP unless it says otherwise.
         var protocol = port.Text("protocol") ?? "TCP";

@@ -49,7 +49,7 @@ internal sealed class PolicyOracle(ApiObjects cluster)
         // ClusterNetworkPolicies are about the pods' default network.
         if (side.Own.Network is null)
             yield return ClusterNetworkPolicyOracle.Decide(side, cluster, "Admin");
-        yield return NetworkPolicyOracle.Decide(side, cluster);
+        yield return TrafficPolicyOracle.Match(side, cluster) ?? NetworkPolicyOracle.Decide(side, cluster) ?? TrafficPolicyOracle.Isolate(side, cluster);
         if (side.Own.Network is null)
             yield return ClusterNetworkPolicyOracle.Decide(side, cluster, "Baseline");
     }

@@ -16,15 +16,15 @@ internal static class PolicyStateJudge
             return true;
         if (policies.AwaitsPolicies)
             return false;
-        var number = protocol switch { "TCP" => PortRange.Tcp, "UDP" => PortRange.Udp, "SCTP" => PortRange.Sctp, _ => (byte)1 };
+        var number = protocol switch { "TCP" => PortRange.Tcp, "UDP" => PortRange.Udp, "SCTP" => PortRange.Sctp, _ => peer.IsV6 ? (byte)58 : (byte)1 };
+        port = number switch { 1 => 8, 58 => 128, _ => port };
         var matching = policies.Rules.Select(applied => (Applied: applied, Rule: state.Rules[applied.Rule]))
             .Where(r => r.Rule.Direction == direction && Matches(state, r.Applied, r.Rule, peer, number, port))
             .Select(r => r.Rule).ToList();
         var isIsolated = direction == PolicyDirection.Ingress ? policies.IsIngressIsolated : policies.IsEgressIsolated;
         return First(matching, PolicyTier.Admin)
-            ?? (isIsolated
-                ? isOwnNode || matching.Any(r => r.Tier == PolicyTier.NetworkPolicy)
-                : First(matching, PolicyTier.Baseline) ?? true);
+            ?? First(matching, PolicyTier.NetworkPolicy)
+            ?? (isIsolated ? isOwnNode : First(matching, PolicyTier.Baseline) ?? true);
     }
 
     /// <summary>The connections that the host may make of one to a Service, as far as they leave the pods' addresses.</summary>
@@ -52,6 +52,8 @@ internal static class PolicyStateJudge
         var own = applied.Port is not { } named || named.Contains(protocol, port);
         var ports = rule.Ports is not { } listed || listed.Any(p => p.Contains(protocol, port));
         return own && ports && (rule.Peers is not { } sets
-            || sets.SelectMany(set => state.Sets[set]).Any(p => p.Block.Contains(peer) && p.Port?.Contains(protocol, port) != false));
+            || sets.Any(set => Has(set) && !(OutsideSets.IsOutside(set) && Has(OutsideSets.Nodes))));
+
+        bool Has(string set) => state.Sets[set].Any(p => p.Block.Contains(peer) && p.Port?.Contains(protocol, port) != false);
     }
 }

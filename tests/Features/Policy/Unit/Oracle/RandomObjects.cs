@@ -14,6 +14,8 @@ internal sealed class RandomObjects(Random random)
     /// <summary>Two attachments of one network, so that a policy for one of them sees only some of its pods.</summary>
     public static IReadOnlyList<string> Attachments { get; } = ["shop/lan", "bank/lan"];
 
+    public static IReadOnlyList<string> ServiceAccounts { get; } = ["default", "robot", "backup"];
+
     private static readonly (string Key, string[] Values)[] PodLabels =
         [("app", ["web", "db", "cache"]), ("stage", ["test", "live"]), ("legacy", [""])];
 
@@ -101,7 +103,10 @@ internal sealed class RandomObjects(Random random)
 
     private JsonObject Spec(LabNode node, bool onHost)
     {
-        var spec = new JsonObject { ["nodeName"] = node.Name, ["containers"] = new JsonArray(Container("main")) };
+        var spec = new JsonObject
+        {
+            ["nodeName"] = node.Name, ["serviceAccountName"] = random.One(ServiceAccounts), ["containers"] = new JsonArray(Container("main")),
+        };
         if (onHost)
             spec["hostNetwork"] = true;
         if (random.In(15))

@@ -18,8 +18,9 @@ internal sealed class RandomPolicies(Random random)
     private static readonly string[] Names = ["http", "dns", "signal", "nobody"];
 
     /// <summary>A policy of any kind. The same number gives the same name, if the kind is the same too.</summary>
-    public JsonObject Any(int number) => random.Next(10) switch
+    public JsonObject Any(int number) => random.Next(13) switch
     {
+        >= 10 => TrafficPolicy(random.In(50) ? random.One(RandomObjects.Namespaces) : null, $"tp-{number}"),
         < 4 => NetworkPolicy(random.One(RandomObjects.Namespaces), $"np-{number}"),
         < 9 => ClusterNetworkPolicy($"cnp-{number}"),
         _ => MultiNetworkPolicy(random.One(RandomObjects.Namespaces), $"mnp-{number}"),
@@ -65,6 +66,54 @@ internal sealed class RandomPolicies(Random random)
             ["metadata"] = new JsonObject { ["name"] = name }, ["spec"] = spec,
         };
     }
+
+    /// <param name="ns">Null for a ClusterTrafficPolicy.</param>
+    private JsonObject TrafficPolicy(string? ns, string name)
+    {
+        var spec = new JsonObject { ["podSelector"] = PodSelector() };
+        if (ns is null && random.In(40))
+            spec["namespaceSelector"] = NamespaceSelector();
+        if (random.In(20))
+            spec["serviceAccounts"] = ServiceAccounts();
+        if (random.In(60))
+            spec["isolate"] = new JsonArray([.. new[] { "Ingress", "Egress" }.Where(_ => random.In(30)).Select(direction => (JsonNode)direction)]);
+        spec["ingress"] = new JsonArray(random.Times(0, 3, () => TrafficRule("from")));
+        spec["egress"] = new JsonArray(random.Times(0, 3, () => TrafficRule("to")));
+        return new JsonObject
+        {
+            ["apiVersion"] = "fabric.cni.dev/v1alpha1", ["kind"] = ns is null ? "ClusterTrafficPolicy" : "TrafficPolicy",
+            ["metadata"] = new JsonObject { ["namespace"] = ns, ["name"] = name }, ["spec"] = spec,
+        };
+    }
+
+    private JsonObject TrafficRule(string peers)
+    {
+        var rule = new JsonObject { ["action"] = random.In(35) ? "Deny" : "Allow" };
+        if (random.In(90))
+            rule[peers] = new JsonArray(random.Times(1, 3, TrafficPeer));
+        if (random.In(50))
+            rule["ports"] = new JsonArray(random.Times(1, 3, () => random.In(40) ? IcmpType() : Port()));
+        return rule;
+    }
+
+    private JsonObject TrafficPeer() => random.Next(7) switch
+    {
+        0 => new JsonObject { ["nodeSelector"] = NodeSelector() },
+        1 => new JsonObject { ["apiServer"] = new JsonObject() },
+        2 or 3 => new JsonObject { ["outside"] = random.In(50) ? new JsonObject() : IpBlock() },
+        4 => new JsonObject { ["serviceAccounts"] = ServiceAccounts() },
+        _ => Peer(),
+    };
+
+    private JsonObject IcmpType()
+    {
+        var icmp = new JsonObject { ["protocol"] = random.One(["ICMP", "ICMPv6"]) };
+        if (random.In(70))
+            icmp["type"] = random.One([1, 3, 8, 8, 128, 128, 129]);
+        return icmp;
+    }
+
+    private JsonArray ServiceAccounts() => new([.. random.Some(RandomObjects.ServiceAccounts, 2).Select(name => (JsonNode)name)]);
 
     private JsonObject NetworkPolicySpec()
     {

@@ -11,10 +11,24 @@ internal sealed class RandomServices(Random random)
     private static readonly string[] PortNames = ["main", "side"];
 
     public IEnumerable<JsonObject> Some() =>
-        Enumerable.Range(1, random.Next(Most + 1)).SelectMany(number => new[] { Service(number), Slice(number), Slice(number) });
+        Enumerable.Range(1, random.Next(Most + 1)).SelectMany(number => new[] { Service(number), Slice(number), Slice(number) }).Append(ApiServers());
 
     /// <summary>Another Service or slice, or another content for one that there may be.</summary>
-    public JsonObject Any() => random.In(30) ? Service(random.Next(1, Most + 1)) : Slice(random.Next(1, Most + 1));
+    public JsonObject Any() => random.In(15) ? ApiServers() : random.In(30) ? Service(random.Next(1, Most + 1)) : Slice(random.Next(1, Most + 1));
+
+    /// <summary>On a node, outside, or both.</summary>
+    private JsonObject ApiServers()
+    {
+        IPAddress[] addresses = [LabNode.All[0].Address, LabNode.All[2].Address, RandomPolicies.Outside[0], RandomPolicies.Outside[2]];
+        var labels = new JsonObject { ["kubernetes.io/service-name"] = "kubernetes" };
+        return new JsonObject
+        {
+            ["apiVersion"] = "discovery.k8s.io/v1", ["kind"] = "EndpointSlice", ["addressType"] = "IPv4",
+            ["metadata"] = new JsonObject { ["namespace"] = "default", ["name"] = "kubernetes", ["labels"] = labels },
+            ["endpoints"] = new JsonArray([.. random.Some(addresses, 3).Select(address => new JsonObject { ["addresses"] = new JsonArray($"{address}") })]),
+            ["ports"] = new JsonArray(Port("https", 6443)),
+        };
+    }
 
     private JsonObject Service(int number)
     {

@@ -1,0 +1,120 @@
+using Fabric.Kubernetes;
+using Fabric.KubernetesApi;
+using Fabric.Policy;
+using Fabric.Policy.Agent;
+
+namespace Fabric.Node.Tests.Policies;
+
+[Trait("Feature", "policies")]
+public sealed class TrafficPolicyFollowerTests
+{
+    private const string DbSpec = "{podSelector: {matchLabels: {app: db}}, ingress: [{from: [{serviceAccounts: [robot]}]}], "
+        + "egress: [{to: [{apiServer: {}}]}, {ports: [{protocol: ICMP}]}, {ports: [{port: 53}]}]}";
+
+    [Fact]
+    public void Missing_definitions_are_no_fault_and_are_noticed_when_they_come() => PolicyNode.Run(async node =>
+    {
+        node.PutPod("db-0", "app: db");
+        await node.SettleAsync();
+        Assert.True(node.State.HasSynced);
+        Assert.Empty(node.Follower.GetStatus().Conditions);
+
+        Install(node);
+        await node.SettleAsync();
+
+        Assert.Equal("TrafficPolicy default/db", $"{Assert.Single(node.State.Pods["default/db-0"].EgressPolicies!.Value)}");
+    });
+
+    [Fact]
+    public void New_peers_wait_for_the_final_upgrade_and_the_policy_says_so() => PolicyNode.Run(async node =>
+    {
+        node.IsSingleton = true;
+        Install(node);
+        node.PutPod("db-0", "app: db");
+        await node.SettleAsync();
+
+        Assert.Equal(["egress[2]"], node.State.Rules.Values.Select(rule => rule.Part));
+        Assert.True(node.State.Pods["default/db-0"] is { IsIngressIsolated: true, IsEgressIsolated: true });
+        Assert.Equal(["spec.ingress[0].from", "spec.egress[0].to", "spec.egress[1].ports"], node.Follower.GetStatus().Faults.Select(fault => fault.Field));
+        var events = await new SimulatedKubernetesApi(node.Api.Api.State).ListAsync(EventObject.Resource, ObjectQuery.All, 0, null, null, default);
+        Assert.Contains("spec.egress[0].to is API server: until the upgrade is finalized", Assert.Single(events.Items).Message, StringComparison.Ordinal);
+        Assert.Equal("False", await AcceptedAsync(node));
+
+        await node.Fold.Journal.RaiseLevelAsync(PolicyFeature.TrafficPolicyLevel, default);
+        await node.SettleAsync();
+
+        Assert.Equal(4, node.State.Rules.Count);
+        Assert.Empty(node.Follower.GetStatus().Faults);
+        Assert.Equal("True", await AcceptedAsync(node));
+    });
+
+    [Fact]
+    public void A_pod_starts_with_the_api_server_and_service_accounts_resolved_and_follows_them() => PolicyNode.Run(async node =>
+    {
+        await node.Fold.Journal.RaiseLevelAsync(PolicyFeature.TrafficPolicyLevel, default);
+        Install(node);
+        PutApiServer(node, "172.18.0.9");
+        node.Apply("""
+            apiVersion: v1
+            kind: Pod
+            metadata: {name: job, namespace: default}
+            spec: {nodeName: node-b, serviceAccountName: robot, containers: [{name: main, image: none}]}
+            """);
+        await new SimulatedKubernetesApi(node.Api.Api.State).PatchAsync(PodObject.Resource, "default", "job",
+            new ApiPatch.Merge("""{"status": {"podIP": "10.244.2.7"}}"""u8.ToArray()), "status", default);
+        node.PutPod("web", "app: web", "10.244.2.8", "node-b");
+        await node.SettleAsync();
+        node.PutPod("db-0", "app: db");
+
+        Assert.Null(await node.AddAsync(node.PodRef("db-0"), "10.244.1.5"));
+
+        await node.UntilAsync(state => state.Pods.ContainsKey("default/db-0"));
+        Assert.Equal("172.18.0.9/32", $"{Assert.Single(node.State.Sets["API server"])}");
+        Assert.Equal("10.244.2.7/32", $"{Assert.Single(node.State.Sets["pods pod/spec/serviceAccountName=robot in namespace default"])}");
+
+        PutApiServer(node, "172.18.0.10");
+        await node.SettleAsync();
+
+        Assert.Equal("172.18.0.10/32", $"{Assert.Single(node.State.Sets["API server"])}");
+        Assert.Equal("EndpointSlice default/kubernetes changed", node.Changes[^1].Reason);
+    });
+
+    [Fact]
+    public void A_pod_does_not_start_until_the_peers_that_it_is_denied_are_known() => PolicyNode.Run(async node =>
+    {
+        await node.Fold.Journal.RaiseLevelAsync(PolicyFeature.TrafficPolicyLevel, default);
+        Install(node, "{podSelector: {}, isolate: [], egress: [{action: Deny, to: [{outside: {}}]}]}");
+        node.PutPod("db-0", "app: db");
+        await node.SettleAsync();
+
+        // This node has no bridge, so it does not know the pod network.
+        Assert.StartsWith("the peers that TrafficPolicy default/db, egress[0] denies", await node.AddAsync(node.PodRef("db-0"), "10.244.1.5"),
+            StringComparison.Ordinal);
+
+        Install(node, "{podSelector: {}, isolate: [], egress: [{action: Deny, to: [{nodeSelector: {}}]}]}");
+        await node.SettleAsync();
+        Assert.Null(await node.AddAsync(node.PodRef("db-0"), "10.244.1.5"));
+    });
+
+    private static void Install(PolicyNode node, string spec = DbSpec)
+    {
+        node.Apply(File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "crds", "trafficpolicies.yaml")));
+        node.Apply($$"""{apiVersion: fabric.cni.dev/v1alpha1, kind: TrafficPolicy, metadata: {name: db, namespace: default}, spec: {{spec}} }""");
+    }
+
+    private static void PutApiServer(PolicyNode node, string address) => node.Apply($$"""
+        apiVersion: discovery.k8s.io/v1
+        kind: EndpointSlice
+        metadata: {name: kubernetes, namespace: default, labels: {kubernetes.io/service-name: kubernetes} }
+        addressType: IPv4
+        endpoints: [{addresses: [{{address}}]}]
+        ports: [{name: https, port: 6443}]
+        """);
+
+    private static async Task<string?> AcceptedAsync(PolicyNode node)
+    {
+        var resource = PolicyStatusObject.ResourceOf(new PolicyRef("TrafficPolicy", "default", "db"))!;
+        var stored = await new SimulatedKubernetesApi(node.Api.Api.State).GetAsync(resource, "default", "db", default);
+        return Assert.Single(stored.Status!.Conditions!.Value).Status;
+    }
+}
