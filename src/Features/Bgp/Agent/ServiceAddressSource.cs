@@ -3,6 +3,7 @@ using Fabric.Actors;
 using Fabric.Agent.Options;
 using Fabric.Kubernetes;
 using Fabric.Messages;
+using Fabric.VirtualIps;
 using Microsoft.Extensions.Logging;
 
 namespace Fabric.Bgp.Agent;
@@ -19,9 +20,9 @@ internal sealed record RoutableService(ImmutableSortedDictionary<string, string>
     public static RoutableService Of(ServiceObject service)
     {
         var spec = service.Spec ?? new ServiceSpec();
-        var ingress = spec is { Type: "LoadBalancer", LoadBalancerClass: null or "" or "fabric.cni.dev/load-balancer" }
+        var ingress = spec is { Type: "LoadBalancer", LoadBalancerClass: null or "" or "fabric.cni.dev/load-balancer" or CiliumServices.BgpClass }
             ? service.Status?.LoadBalancer?.Ingress ?? [] : [];
-        return new RoutableService(service.Metadata.Labels,
+        return new RoutableService(CiliumServices.SelectableLabels(service.Metadata),
         [
             .. Parse(BgpRouteKind.LoadBalancerIP, ingress.Where(i => i.IpMode != "Proxy").Select(i => i.Ip), spec.ExternalTrafficPolicy),
             .. Parse(BgpRouteKind.ExternalIP, spec.ExternalIPs ?? [], spec.ExternalTrafficPolicy),

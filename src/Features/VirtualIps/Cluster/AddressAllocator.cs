@@ -45,6 +45,8 @@ internal static class AddressAllocator
         var inUse = $"{requested} is in use by {OtherOwnerNames(state, requested, request.Owner.Uid)}";
         if (request.Sharing is null)
             return new Rejection(RejectionCode.AddressInUse, inUse);
+        if (OtherAllocations(state, requested, request.Owner.Uid).Any(u => request.Forbidden.Contains(u.Owner.Uid)))
+            return new Rejection(RejectionCode.AddressInUse, $"{inUse}: each must list the other's namespace in {CiliumServices.SharingNamespaces[0]}");
         return new Rejection(RejectionCode.AddressInUse, OtherAllocations(state, requested, request.Owner.Uid).All(u => CanShare(u, request))
             ? $"{inUse}: with externalTrafficPolicy Local, only Services with the same namespace and selector share an address"
             : $"{inUse}, whose sharing key differs or whose ports conflict");
@@ -85,12 +87,13 @@ internal static class AddressAllocator
 
     /// <summary>
     /// Whether an owner must release an address that it shares with an owner that may need it on another node. The owner with externalTrafficPolicy Local
-    /// releases it, because that policy restricts the nodes. If both have the policy, the one that got the address later does.
+    /// releases it, because that policy restricts the nodes. If both have the policy, the one that got the address later does. So it is if their namespaces
+    /// may no longer share.
     /// </summary>
     private static bool MustRelease(State state, IpAddress address, Command.AllocateIp request)
     {
         var earlier = state.Allocations[address].TakeWhile(u => u.Owner.Uid != request.Owner.Uid);
-        return request.IsLocal
+        return earlier.Any(u => request.Forbidden.Contains(u.Owner.Uid)) || request.IsLocal
             && state.Allocations[address].Any(u => request.Incompatible.TryGetValue(u.Owner.Uid, out var isLocal) && (!isLocal || earlier.Contains(u)));
     }
 
@@ -99,7 +102,7 @@ internal static class AddressAllocator
 
     /// <summary>Whether the address is free, or its current owners can share it with this owner.</summary>
     private static bool IsAvailable(State state, IpAddress address, Command.AllocateIp request) => OtherAllocations(state, address, request.Owner.Uid)
-        .All(u => CanShare(u, request) && !request.Incompatible.ContainsKey(u.Owner.Uid));
+        .All(u => CanShare(u, request) && !request.Incompatible.ContainsKey(u.Owner.Uid) && !request.Forbidden.Contains(u.Owner.Uid));
 
     private static string? PoolOf(State state, Command.AllocateIp request, IpAddress address) =>
         request.Pools.FirstOrDefault(p => state.Pools.GetValueOrDefault(p, []).Any(r => r.Contains(address)));

@@ -51,6 +51,9 @@ public sealed class ClusterAddresses : IReplicatedEntity<ClusterAddresses.State>
             /// <summary>The owners with its sharing key that may need the address on another node, by uid, each with its own <see cref="IsLocal"/>.</summary>
             public ImmutableDictionary<string, bool> Incompatible { get; init; } = ImmutableDictionary<string, bool>.Empty;
 
+            /// <summary>The uids of the owners with its sharing key whose namespace it does not permit, or that don't permit its own.</summary>
+            public ImmutableHashSet<string> Forbidden { get; init; } = [];
+
             /// <summary>The addresses in the statuses of all objects. Another load balancer may have assigned them.</summary>
             public ImmutableDictionary<IpAddress, AddressOwner> Published { get; init; } = ImmutableDictionary<IpAddress, AddressOwner>.Empty;
         }

@@ -7,7 +7,10 @@ namespace Fabric.WhatIf;
 public static class ObjectPruner
 {
     private static readonly string[] s_annotationPrefixes =
-        ["fabric.cni.dev/", "k8s.v1.cni.cncf.io/", "metallb.io/", "metallb.universe.tf/", "kube-vip.io/", "service.kubernetes.io/"];
+    [
+        "fabric.cni.dev/", "k8s.v1.cni.cncf.io/", "metallb.io/", "metallb.universe.tf/", "kube-vip.io/", "lbipam.cilium.io/", "io.cilium/lb-ipam-",
+        "service.kubernetes.io/",
+    ];
 
     private static readonly Shape s_annotations = new(), s_whole = new();
 

@@ -43,6 +43,16 @@ public sealed class BgpPlannerTests
     }
 
     [Fact]
+    public void Of_Ciliums_classes_only_that_for_BGP_is_advertised() => Assert.Equal(["192.0.2.1/32 to tor"],
+        _world.Advertise("public", "advertise: [LoadBalancerIP]").Service(1, loadBalancerClass: CiliumServices.BgpClass)
+            .Service(2, loadBalancerClass: CiliumServices.Layer2Class).Routes());
+
+    [Fact]
+    public void An_advertisement_selects_Services_by_namespace_and_name() => Assert.Equal(["192.0.2.2/32 to tor"], _world.Service(1).Service(2)
+        .Advertise("one", "advertise: [LoadBalancerIP], serviceSelector: {matchLabels: {io.kubernetes.service.namespace: shop, io.kubernetes.service.name: s2}}")
+        .Routes());
+
+    [Fact]
     public void A_node_in_trouble_keeps_only_its_pod_CIDRs()
     {
         _world.Advertise("all", "advertise: [PodCIDR, LoadBalancerIP, ClusterIP]").Service(1).Trouble = "this node is drained";

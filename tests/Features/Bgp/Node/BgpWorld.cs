@@ -52,12 +52,13 @@ internal sealed class BgpWorld
 
     /// <summary>A LoadBalancer Service with the ClusterIP 10.96.0.N and the LoadBalancer IP 192.0.2.N.</summary>
     /// <param name="endpointAt">The node of its one endpoint; null: it has none.</param>
-    public BgpWorld Service(int number, string? endpointAt = "node-b", string policy = "Cluster", string metadata = "labels: {}", int? address = null)
+    public BgpWorld Service(int number, string? endpointAt = "node-b", string policy = "Cluster", string metadata = "labels: {}", int? address = null,
+        string? loadBalancerClass = null)
     {
         var key = new ObjectKey("shop", $"s{number}");
         var service = Parse($$$"""
             metadata: {name: {{{key.Name}}}, namespace: shop, {{{metadata}}} }
-            spec: {type: LoadBalancer, clusterIPs: [10.96.0.{{{number}}}], externalTrafficPolicy: {{{policy}}} }
+            spec: {type: LoadBalancer, clusterIPs: [10.96.0.{{{number}}}], externalTrafficPolicy: {{{policy}}}, loadBalancerClass: "{{{loadBalancerClass}}}" }
             status: {loadBalancer: {ingress: [{ip: 192.0.2.{{{address ?? number}}} }] }}
             """, ServiceObject.Resource);
         _services = new ServiceAddresses(_services.Services.SetItem(key, RoutableService.Of(service)),

@@ -63,6 +63,8 @@ public sealed class AddressTakeoverTests
     [InlineData("kube-vip.io/loadbalancerIPs: 192.0.2.5", "192.0.2.5,2001:db8::1")]
     [InlineData("kube-vip.io/loadbalancerIPs: 0.0.0.0", "192.0.2.1,2001:db8::1")]
     [InlineData("metallb.io/loadBalancerIPs: 192.0.2.5, fabric.cni.dev/addresses: 192.0.2.6", "192.0.2.6,2001:db8::1")]
+    [InlineData("lbipam.cilium.io/ips: '2001:db8::5,192.0.2.5'", "192.0.2.5,2001:db8::5")]
+    [InlineData("io.cilium/lb-ipam-ips: 192.0.2.5", "192.0.2.5")]
     [InlineData("metallb.io/address-pool: second", "198.51.100.1,2001:db8:2::1")]
     [InlineData("metallb.universe.tf/address-pool: second", "198.51.100.1,2001:db8:2::1")]
     public void Annotations_of_other_load_balancers_request_an_address_or_a_pool(string annotations, string shown) => Play(async (world, api) =>
@@ -79,6 +81,8 @@ public sealed class AddressTakeoverTests
     [InlineData("metallb.universe.tf/allow-shared-ip: dns, metallb.universe.tf/address-pool: former")]
     [InlineData("kube-vip.io/loadbalancerIPs: 192.0.2.5")]
     [InlineData("metallb.io/allow-shared-ip: dns, metallb.io/loadBalancerIPs: 192.0.2.5")]
+    [InlineData("lbipam.cilium.io/sharing-key: dns")]
+    [InlineData("io.cilium/lb-ipam-sharing-key: dns, io.cilium/lb-ipam-ips: 192.0.2.5")]
     public void A_shared_address_stays_shared_at_the_takeover(string annotations) => Play(async (world, api) =>
     {
         foreach (var protocol in (string[])["tcp", "udp"])
@@ -89,6 +93,71 @@ public sealed class AddressTakeoverTests
         api.Pool("lan", "192.0.2.0/29");
         await world.Until(async () => (await world.AddressesAsync()).Allocations.GetValueOrDefault(IpAddress.Parse("192.0.2.5"), []).Length == 2);
         Assert.Equal(("192.0.2.5", "192.0.2.5"), (api.Shown("tcp"), api.Shown("udp")));
+    });
+
+    [Theory]
+    [InlineData("io.cilium/l2-announcer", false)]
+    [InlineData("io.cilium/bgp-control-plane", true)]
+    public void A_Service_of_Ciliums_class_keeps_its_addresses_in_any_order_of_the_pools(string name, bool isV6First) => Play(async (world, api) =>
+    {
+        (string Name, string Addresses)[] pools = [("v4", "192.0.2.0-192.0.2.7"), ("v6", "'2001:db8::/125'")];
+        api.Service("web", $", loadBalancerClass: {name}", clusterIps: "10.96.0.7, 'fd00::7'");
+        api.Show("web", """[{"ip": "192.0.2.0"}, {"ip": "2001:db8::1"}]""");
+        api.Service("a-new", clusterIps: "10.96.0.8, 'fd00::8'");
+        foreach (var (pool, addresses) in isV6First ? pools.Reverse() : pools)
+        {
+            api.Pool(pool, addresses);
+            await world.Until(() => api.Says(pool) != "nothing");
+        }
+        await world.Until(async () => (await world.AddressesAsync()).Allocations.Count == 4 && api.Shown("a-new") == "192.0.2.1,2001:db8::2");
+        Assert.Equal("192.0.2.0,2001:db8::1", api.Shown("web"));
+    });
+
+    [Theory]
+    [InlineData("'2001:db8::5'", ", loadBalancerIP: 192.0.2.5", "10.96.0.7, 'fd00::7'", "192.0.2.5,2001:db8::5")]
+    [InlineData("192.0.2.5", ", loadBalancerIP: 192.0.2.5", "10.96.0.7", "192.0.2.5")]
+    [InlineData("'2001:db8::5,192.0.2.5'", "", "10.96.0.7", "192.0.2.5")]
+    public void Ciliums_annotation_adds_to_loadBalancerIP_and_may_name_a_family_that_the_Service_lacks(string ips, string spec, string clusterIps, string shown) =>
+        Play(async (world, api) =>
+        {
+            api.Pool("lan", "192.0.2.0/29, '2001:db8::/125'");
+            api.Service("web", spec, $", annotations: {{lbipam.cilium.io/ips: {ips}}}", clusterIps: clusterIps);
+            await world.Until(() => api.Shown("web") != "");
+            Assert.Equal(shown, api.Shown("web"));
+        });
+
+    [Theory]
+    [InlineData("", "", 2)]
+    [InlineData("kube-system", "", 2)]
+    [InlineData("", "*", 2)]
+    [InlineData("shop,kube-system", "default", 1)]
+    [InlineData("*", "*", 1)]
+    public void Ciliums_sharing_key_crosses_namespaces_only_if_both_Services_permit_it(string first, string second, int addresses) => Play(async (world, api) =>
+    {
+        api.Pool("lan", "192.0.2.0/29");
+        api.Service("dns", metadata: CiliumKey(first), ports: "{port: 53}");
+        await world.Until(() => api.Shown("dns") == "192.0.2.1");
+        api.Service("a-web", metadata: $"{CiliumKey(second)}, namespace: kube-system");
+        await world.Until(async () => (await world.AddressesAsync()).Allocations.Values.Sum(uses => uses.Length) == 2);
+        Assert.Equal(addresses, (await world.AddressesAsync()).Allocations.Count);
+
+        api.Service("dns", metadata: CiliumKey("shop"), ports: "{port: 53}");
+        await world.Until(async () => (await world.AddressesAsync()).Allocations.Count == 2);
+        Assert.Equal("192.0.2.1", api.Shown("dns"));
+
+        static string CiliumKey(string namespaces) =>
+            $", annotations: {{lbipam.cilium.io/sharing-key: home, lbipam.cilium.io/sharing-cross-namespace: '{namespaces}'}}";
+    });
+
+    [Fact]
+    public void A_pool_selects_a_Service_by_its_real_name() => Play(async (world, api) =>
+    {
+        api.Pool("a-reserved", "192.0.2.0/29", ", serviceSelector: {matchLabels: {io.kubernetes.service.name: web}}");
+        api.Pool("b-other", "198.51.100.0/29");
+        api.Service("impostor", metadata: ", labels: {io.kubernetes.service.name: web}");
+        api.Service("web");
+        await world.Until(() => api.Shown("web") != "" && api.Shown("impostor") != "");
+        Assert.Equal(("192.0.2.1", "198.51.100.1"), (api.Shown("web"), api.Shown("impostor")));
     });
 
     [Fact]

@@ -40,6 +40,8 @@ public sealed class EdgeChangeTests
     [InlineData("", "loadBalancerIP: 203.0.113.9", "spec.loadBalancerIP")]
     [InlineData("fabric.cni.dev/addresses: 203.0.113.9", "", "metadata.annotations.fabric.cni.dev/addresses")]
     [InlineData("metallb.io/loadBalancerIPs: 203.0.113.9", "", "metadata.annotations.metallb.io/loadBalancerIPs")]
+    [InlineData("lbipam.cilium.io/ips: 203.0.113.9", "", "metadata.annotations.lbipam.cilium.io/ips")]
+    [InlineData("io.cilium/lb-ipam-ips: 203.0.113.9", "", "metadata.annotations.io.cilium/lb-ipam-ips")]
     [InlineData("kube-vip.io/loadbalancerIPs: 203.0.113.9", "", "metadata.annotations.kube-vip.io/loadbalancerIPs")]
     [InlineData("metallb.io/loadBalancerIPs: 203.0.113.1", "", null)]
     public async Task Requesting_another_LoadBalancer_IP_breaks_the_clients_of_the_old_one(string annotation, string spec, string? field)

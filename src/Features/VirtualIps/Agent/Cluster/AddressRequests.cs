@@ -15,13 +15,14 @@ internal static class AddressRequests
             .ToImmutableDictionary(p => p.Address, p => p.Owner);
         var byKey = claims.Where(c => c.Sharing is not null).ToLookup(c => c.Sharing!.Key, StringComparer.Ordinal);
         var incompatible = new Dictionary<(string Key, bool IsLocal, string Backends), ImmutableDictionary<string, bool>>();
+        var forbidden = new Dictionary<(string Key, string Namespace, string Permitted), ImmutableHashSet<string>>();
         return
         [
             .. from claim in claims
                from request in evaluate(claim).AllocationCommands()
                orderby request.Preferred is not null && (request.Requested ?? request.Preferred) == request.Preferred ? 0
                    : request.Requested is not null ? 1 : 2
-               select (claim, request with { Published = published, Incompatible = IncompatibleWith(claim) }),
+               select (claim, request with { Published = published, Incompatible = IncompatibleWith(claim), Forbidden = ForbiddenFor(claim) }),
         ];
 
         // One node announces an address. With the policy Local that node must have a pod of each Service, which only equal selectors guarantee.
@@ -34,7 +35,18 @@ internal static class AddressRequests
                 .Where(other => (claim.IsLocal || other.IsLocal) && BackendsOf(other) != BackendsOf(claim))
                 .ToImmutableDictionary(other => other.Ref.Uid, other => other.IsLocal, StringComparer.Ordinal);
         }
+
+        ImmutableHashSet<string> ForbiddenFor(AddressClaim claim)
+        {
+            if (claim.Sharing is not { Key: var key })
+                return [];
+            var kind = (key, claim.Ref.Namespace, string.Join(',', claim.SharingNamespaces ?? []));
+            return forbidden.TryGetValue(kind, out var cached) ? cached
+                : forbidden[kind] = [.. byKey[key].Where(other => !Permits(claim, other) || !Permits(other, claim)).Select(other => other.Ref.Uid)];
+        }
     }
+
+    private static bool Permits(AddressClaim claim, AddressClaim other) => claim.SharingNamespaces?.Contains(other.Ref.Namespace) != false;
 
     private static string BackendsOf(AddressClaim claim) => claim.SelectorKey ?? claim.Ref.Uid;
 }

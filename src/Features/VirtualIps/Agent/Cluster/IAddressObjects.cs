@@ -63,6 +63,9 @@ public record AddressClaim(ObjectRef Ref, ImmutableArray<bool> Families, Immutab
     /// <summary>Null: it does not share its addresses.</summary>
     public AddressSharing? Sharing { get; init; }
 
+    /// <summary>The namespaces with whose Services it may share its addresses; null: all.</summary>
+    public ImmutableArray<string>? SharingNamespaces { get; init; }
+
     /// <summary>A Service's ports in ordinal order, each as <c>TCP/80</c>.</summary>
     public ImmutableArray<string> Ports { get; init; } = [];
 

@@ -40,7 +40,7 @@ internal sealed class ServiceClaimSource(IKubernetesApi api, TimeProvider time, 
     private sealed record Request(AddressClaim Claim, ObjectMeta Metadata)
     {
         public static Request? Of(ServiceObject service) => ServiceRequestReader.Read(service) is { } claim
-            ? new Request(claim, new ObjectMeta(service.Metadata.Name, service.Metadata.Namespace, Labels: service.Metadata.Labels))
+            ? new Request(claim, new ObjectMeta(service.Metadata.Name, service.Metadata.Namespace, Labels: CiliumServices.SelectableLabels(service.Metadata)))
             : null;
     }
 }
