@@ -1,5 +1,6 @@
 using Fabric.Archive;
 using Fabric.Bgp;
+using Fabric.Cilium;
 using Fabric.Compatibility;
 using Fabric.Diagnosis;
 using Fabric.DomainNames;
@@ -36,5 +37,6 @@ public static class CliFeatures
         WhatIfFeature.ForCommandLine(),
         ArchiveFeature.ForCommandLine(),
         CompatibilityFeature.ForCommandLine(),
+        CiliumFeature.ForCommandLine(),
     ]);
 }

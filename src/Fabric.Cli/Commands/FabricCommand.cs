@@ -64,7 +64,7 @@ internal static class FabricCommand
     /// <remarks>The command's name is the first argument that is neither an option nor an option's value.</remarks>
     public static bool UsesKubectl(IReadOnlyList<string> args) =>
         args.Where((a, i) => !a.StartsWith('-') && (i == 0 || !s_optionsWithValue.Contains(args[i - 1]))).FirstOrDefault() is { } name
-        && (name is CheckCommand.Name or SupportBundleCommand.Name || InstalledFeatures.Of<IKubectlCommand>().Any(feature => feature.RunsLocally(name)));
+        && name is CheckCommand.Name or SupportBundleCommand.Name or ConvertCommand.Name;
 
     public static Task<int> InvokeAsync(string[] args, Func<UiRequest, CancellationToken, Task<int>>? serveUi, Kubectl? kubectl = null) =>
         InvokeAsync(BuildRoot(serveUi, kubectl).Parse(args));

@@ -5,9 +5,6 @@ namespace Fabric.CommandLine.Commands;
 /// <summary>A feature's command that <c>kubectl fabric</c> can't simply pass to an agent's container.</summary>
 public interface IKubectlCommand : IContribution
 {
-    /// <summary>Whether the command runs on the user's machine, and reaches the cluster through kubectl.</summary>
-    bool RunsLocally(string name) => false;
-
     /// <summary>Adds defaults from kubectl's context to the arguments. Other features' commands are returned unchanged.</summary>
     Task<string[]> AddContextAsync(string[] arguments, Func<Task<string>> defaultNamespace) => Task.FromResult(arguments);
 

@@ -11,6 +11,9 @@ public static class BgpFeature
     /// <summary>The feature's admin route. The parameter <c>at</c> selects a past time, like <c>--at</c>.</summary>
     public const string Path = "/v1/bgp";
 
+    /// <summary>A label with a converted BGPPeer's name, because advertisements select peers only by label.</summary>
+    public const string PeerNameLabel = "fabric.cni.dev/peer";
+
     public static IContribution[] ForJournals() => [new BgpEvents(), BgpState.Empty, new BgpHistory()];
 
     public static IContribution[] ForCommandLine() => [.. ForJournals(), new BgpCommands(), new BgpColumns(), new MetalLbBgpConverter()];

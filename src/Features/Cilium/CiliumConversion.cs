@@ -4,15 +4,23 @@ namespace Fabric.Cilium;
 internal static class CiliumConversion
 {
     /// <summary>A converter does not throw for bad input: it leaves the object out, with a note.</summary>
+    /// <remarks>The pod pools precede BGP, which advertises them, and BGP precedes the address pools, whose announcement depends on it.</remarks>
     private static readonly Action<CiliumInput, ConversionOutput>[] s_converters =
     [
+        MissingFeatures.Report,
+        ValuesConverter.Convert,
+        PodPoolConverter.Convert,
+        BgpConverter.Convert,
+        AddressConverter.Convert,
     ];
 
-    public static ConversionOutput Run(CiliumInput input)
+    /// <param name="output">It may have notes from reading the input.</param>
+    public static ConversionOutput Run(CiliumInput input, ConversionOutput? output = null)
     {
-        var output = new ConversionOutput();
+        output ??= new ConversionOutput();
         foreach (var convert in s_converters)
             convert(input, output);
+        OutputChecks.Report(input, output);
         return output;
     }
 }

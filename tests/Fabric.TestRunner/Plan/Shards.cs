@@ -43,7 +43,7 @@ internal static class Shards
         ("domain-names", 10, Needs.None, ["DomainNames/*"]),
         ("policies", 15, Needs.None, ["*Policy*", "FlowRecords/*", "WhatIf/*"]),
         ("services", 15, Needs.None, ["*Service*"]),
-        ("addresses", 15, Needs.None, ["VirtualIps/*", "Egress/*"]),
+        ("addresses", 15, Needs.None, ["VirtualIps/*", "Egress/*", "Cilium/ConvertedCluster"]),
         ("routing", 15, Needs.None, ["Routing/*", "Bgp/*"]),
         ("compatibility", 15, Needs.ReleasedAgent, ["Compatibility/*", "SecondaryInterfaces", "*Network"]),
         ("membership", 15, Needs.None, ["AgentCluster", "Cluster", "Etcd", "Kubernetes*", "Membership", "TroubledApi", "Monitoring/*"]),

@@ -11,9 +11,6 @@ namespace Fabric.Bgp;
 /// <remarks>Each method throws a <see cref="FormatException"/> if there is no equivalent.</remarks>
 internal sealed partial class MetalLbBgp(ILookup<string?, MetalLbObject> objects, ICollection<string> warnings)
 {
-    /// <summary>A label with the peer's name: MetalLB's advertisements list peers by name, but Fabric's select them by label.</summary>
-    public const string NameLabel = "fabric.cni.dev/peer";
-
     /// <summary>FRR's defaults, which MetalLB's BFD profiles have too.</summary>
     private const int DefaultInterval = 300, DefaultMultiplier = 3;
 
@@ -43,7 +40,7 @@ internal sealed partial class MetalLbBgp(ILookup<string?, MetalLbObject> objects
         var localAsn = spec.LocalASN is > 0 ? spec.LocalASN : spec.MyASN is > 0 ? spec.MyASN : throw new FormatException("it has no myASN");
         return WithoutNulls(new JsonObject
         {
-            ["nodeSelector"] = Selector(MetalLbConversion.MergeSelectors(spec.NodeSelectors ?? [], "nodeSelectors")),
+            ["nodeSelector"] = Selector(SelectorUnion.Merge(spec.NodeSelectors ?? [], "nodeSelectors")),
             ["address"] = spec.PeerAddress is "" ? null : spec.PeerAddress, ["interface"] = spec.Interface is "" ? null : spec.Interface,
             ["port"] = spec.PeerPort is 0 ? null : spec.PeerPort,
             ["peerASN"] = spec.DynamicASN == "internal" ? localAsn : spec.PeerASN is 0 ? null : spec.PeerASN, ["localASN"] = localAsn,
@@ -76,9 +73,10 @@ internal sealed partial class MetalLbBgp(ILookup<string?, MetalLbObject> objects
         : WithoutNulls(new JsonObject
         {
             ["advertise"] = new JsonArray("LoadBalancerIP"), ["addressPools"] = new JsonArray([.. pools]),
-            ["nodeSelector"] = Selector(MetalLbConversion.MergeSelectors(spec.NodeSelectors ?? [], "nodeSelectors")),
-            ["serviceSelector"] = Selector(MetalLbConversion.MergeSelectors(spec.ServiceSelectors ?? [], "serviceSelectors")),
-            ["peerSelector"] = spec.Peers is [_, ..] peers ? Selector(new ObjectSelector(MatchExpressions: [new(NameLabel, "In", peers)])) : null,
+            ["nodeSelector"] = Selector(SelectorUnion.Merge(spec.NodeSelectors ?? [], "nodeSelectors")),
+            ["serviceSelector"] = Selector(SelectorUnion.Merge(spec.ServiceSelectors ?? [], "serviceSelectors")),
+            ["peerSelector"] = spec.Peers is [_, ..] peers
+                ? Selector(new ObjectSelector(MatchExpressions: [new(BgpFeature.PeerNameLabel, "In", peers)])) : null,
             ["communities"] = spec.Communities is [_, ..] communities ? new JsonArray([.. communities.Select(ResolveCommunity)]) : null,
             ["localPreference"] = spec.LocalPref is 0 ? null : spec.LocalPref,
         });

@@ -35,7 +35,7 @@ internal sealed class MetalLbBgpConverter : IMetalLbConverter
             .Select(MetalLbBgp.FamilyOf).ToHashSet();
         var peers = conversion.Convert("BGPPeer", "peer", "BGPPeer", peer => bgp.ConvertPeer(peer, families));
         bgp.ValidatePeers(peers, families);
-        peers.ForEach(peer => peer["metadata"]!["labels"] = new JsonObject { [MetalLbBgp.NameLabel] = $"{peer["metadata"]!["name"]}" });
+        peers.ForEach(peer => peer["metadata"]!["labels"] = new JsonObject { [BgpFeature.PeerNameLabel] = $"{peer["metadata"]!["name"]}" });
         return [.. peers,
             .. conversion.Convert(AdvertisementKind, "advertisement", "BGPAdvertisement", source => Advertisement(source.Spec ?? new MetalLbSpec()))];
 

@@ -11,6 +11,8 @@ internal sealed class CiliumInput(IEnumerable<SourceObject> objects, CiliumConfi
 
     public bool IsCluster => isCluster;
 
+    public IEnumerable<SourceObject> All => _byKind.SelectMany(ofKind => ofKind);
+
     /// <summary>The objects of one of <see cref="SourceKinds"/>, sorted by namespace and name.</summary>
     public IReadOnlyList<SourceObject> this[string kind] => [.. _byKind[kind]];
 

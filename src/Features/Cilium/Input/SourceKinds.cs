@@ -16,4 +16,36 @@ internal static class SourceKinds
 
     /// <summary>Of a cluster, only the slices of Services without a selector are read, such as default/kubernetes.</summary>
     public const string EndpointSlice = "EndpointSlice";
+
+    public const string BgpNodeConfig = "CiliumBGPNodeConfig", Ingress = "Ingress", Gateway = "Gateway", GatewayClass = "GatewayClass";
+
+    public const string CiliumGroup = "cilium.io", GatewayGroup = "gateway.networking.k8s.io";
+
+    /// <summary>Cilium's own state.</summary>
+    private static readonly string[] s_state = ["CiliumEndpoint", "CiliumEndpointSlice", "CiliumIdentity", "CiliumNode"];
+
+    private static readonly string[] s_namespaced =
+    [
+        Policy, NetworkPolicy, Service, EndpointSlice, Ingress, Gateway, "CiliumEnvoyConfig", "CiliumLocalRedirectPolicy", "CiliumNodeConfig",
+        "CiliumGatewayClassConfig",
+    ];
+
+    /// <summary>Cilium's kinds that have a converter. Its others are only reported.</summary>
+    public static IReadOnlyList<string> Converted { get; } =
+    [
+        Policy, ClusterwidePolicy, CidrGroup, LoadBalancerPool, L2Policy, BgpCluster, BgpPeer, BgpAdvertisement, BgpOverride, BgpPeeringPolicy, EgressPolicy,
+        PodPool,
+    ];
+
+    public static bool IsCiliums(string kind) => kind.StartsWith("Cilium", StringComparison.Ordinal);
+
+    public static bool IsNamespaced(string kind) => s_namespaced.Contains(kind);
+
+    /// <remarks>Other projects have kinds of the same names, such as Calico's NetworkPolicy. An object without apiVersion has the group "".</remarks>
+    public static bool IsRead(string group, string kind) => (group, kind) switch
+    {
+        ("", Service or Namespace or Node) or ("networking.k8s.io" or "", NetworkPolicy or Ingress) or ("discovery.k8s.io" or "", EndpointSlice) => true,
+        (GatewayGroup, Gateway or GatewayClass) => true,
+        _ => group is CiliumGroup or "" && IsCiliums(kind) && !s_state.Contains(kind),
+    };
 }

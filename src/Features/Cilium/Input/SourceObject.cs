@@ -16,7 +16,7 @@ internal sealed record SourceObject(string Kind, string? Namespace, string Name,
 
     public ImmutableSortedDictionary<string, string> Annotations => Metadata("annotations");
 
-    public override string ToString() => Namespace is null ? $"{Kind} {Name}" : $"{Kind} {Namespace}/{Name}";
+    public override string ToString() => Name is "" ? Kind : Namespace is null ? $"{Kind} {Name}" : $"{Kind} {Namespace}/{Name}";
 
     private ImmutableSortedDictionary<string, string> Metadata(string field) => ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal)
         .SetItems(Json.FieldsAt("metadata", field).Select(entry => KeyValuePair.Create(entry.Name, entry.Value.ToString())));

@@ -5,8 +5,8 @@ using Fabric.Messages;
 
 namespace Fabric.VirtualIps;
 
-/// <summary><c>fabric addresses</c> and <c>fabric convert</c>, and virtual IPs in the other commands.</summary>
-internal sealed class VirtualIpCommands : ICommandSource, IKubectlCommand, INodeLocator, IClusterObjects
+/// <summary><c>fabric addresses</c> and <c>fabric convert metallb</c>, and virtual IPs in the other commands.</summary>
+internal sealed class VirtualIpCommands : ICommandSource, INodeLocator, IClusterObjects
 {
     public IEnumerable<string> Resources => ["addresspools.fabric.cni.dev"];
 
@@ -14,10 +14,9 @@ internal sealed class VirtualIpCommands : ICommandSource, IKubectlCommand, INode
     {
         tree.Add(CommandGroup.State, AddressesCommand.Create(tree.Common), "fabric addresses", "fabric addresses --at 02:55",
             "fabric addresses -o json | jq '.addresses[] | select(.holder.namespace == \"shop\")'");
-        tree.Add(CommandGroup.Administration, new ConvertCommand(tree.Common, tree.Kubectl).Create(tree.SetExamples));
+        ConvertCommand.Add(tree, new MetalLbCommand(tree.Common, tree.Kubectl).Create(), "fabric convert metallb >pools.yaml",
+            "fabric convert metallb -f metallb.yaml | kubectl apply -f -");
     }
-
-    public bool RunsLocally(string name) => name == ConvertCommand.Name;
 
     public async Task<NodeName?> FindAsync(AgentClient agent, IpAddress address, CancellationToken cancellationToken)
     {

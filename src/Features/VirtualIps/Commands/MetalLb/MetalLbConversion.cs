@@ -3,7 +3,6 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Fabric.CommandLine;
 using Fabric.Kubernetes;
-using Fabric.Kubernetes.Pods;
 using Fabric.Messages;
 
 namespace Fabric.VirtualIps;
@@ -73,9 +72,9 @@ public sealed class MetalLbConversion(IReadOnlyCollection<JsonElement> input)
             Warnings.Add($"pool {name}: Fabric announces on the first of {string.Join(", ", interfaces)} that is up, not on all");
         return new AddressPoolSpec(
             MetalLbAddresses.Convert(spec.Addresses ?? [], spec.AvoidBuggyIPs), NamespacesOf(name, spec.ServiceAllocation),
-            MergeSelectors(spec.ServiceAllocation?.ServiceSelectors ?? [], "serviceSelectors"), Priority: PriorityOf(spec.ServiceAllocation),
+            SelectorUnion.Merge(spec.ServiceAllocation?.ServiceSelectors ?? [], "serviceSelectors"), Priority: PriorityOf(spec.ServiceAllocation),
             NodeSelector: layer2.TrueForAll(a => a.NodeSelectors is [_, ..])
-                ? MergeSelectors([.. layer2.SelectMany(a => a.NodeSelectors!.Value)], "nodeSelectors") : null,
+                ? SelectorUnion.Merge([.. layer2.SelectMany(a => a.NodeSelectors!.Value)], "nodeSelectors") : null,
             Interfaces: interfaces.IsEmpty ? null : interfaces, AutoAssign: spec.AutoAssign == false ? false : null);
     }
 
@@ -85,21 +84,11 @@ public sealed class MetalLbConversion(IReadOnlyCollection<JsonElement> input)
         const string Any = "";
         var interfacesByNodes = (
             from advertisement in advertisements
-            from nodes in (advertisement.NodeSelectors ?? []).Select(selector => CanonicalText(selector, "nodeSelectors")).DefaultIfEmpty(Any)
+            from nodes in (advertisement.NodeSelectors ?? []).Select(selector => SelectorUnion.CanonicalText(selector, "nodeSelectors")).DefaultIfEmpty(Any)
             from name in (advertisement.Interfaces ?? []).DefaultIfEmpty(Any)
             select (nodes, name)).ToLookup(pair => pair.nodes, pair => pair.name);
         var merged = interfacesByNodes.SelectMany(names => names).ToHashSet();
         return interfacesByNodes.Select(names => names.Concat(interfacesByNodes[Any])).All(allowed => allowed.Contains(Any) || merged.IsSubsetOf(allowed));
-    }
-
-    /// <summary>The same text for all spellings of a selector; empty if it selects everything.</summary>
-    private static string CanonicalText(ObjectSelector? selector, string field)
-    {
-        if (selector?.ValidateOrNull(field) is not { } valid)
-            return "";
-        var labels = valid.MatchLabels?.Select(label => new LabelRequirement(label.Key, LabelOperator.In, [label.Value])) ?? [];
-        var expressions = (valid.MatchExpressions ?? []).Select(e => new LabelRequirement(e.Key ?? "", Enum.Parse<LabelOperator>(e.Operator!), e.Values ?? []));
-        return new LabelSelector(labels.Concat(expressions)).ToString();
     }
 
     public List<MetalLbSpec> Advertisements(string kind, MetalLbObject pool) =>
@@ -126,25 +115,6 @@ public sealed class MetalLbConversion(IReadOnlyCollection<JsonElement> input)
     private int? PriorityOf(ServiceAllocation? allocation) => allocation is null ? null
         : allocation.Priority <= 0 ? 1
         : 1 + Objects["IPAddressPool"].Select(p => p.Spec?.ServiceAllocation?.Priority ?? 0).Where(other => other >= allocation.Priority).Distinct().Count();
-
-    /// <summary>Merges a list of selectors, any of which may match, into one. That is possible only for values of the same label.</summary>
-    public static ObjectSelector? MergeSelectors(ImmutableArray<ObjectSelector> selectors, string field)
-    {
-        if (selectors.IsEmpty || selectors.Any(s => s is null or { IsEmpty: true }))
-            return null;
-        if (selectors.DistinctBy(selector => CanonicalText(selector, field)).Count() == 1)
-            return selectors[0];
-        var terms = selectors.Select(s => s switch
-        {
-            { MatchLabels.Count: 1, MatchExpressions: null or [] } =>
-                new ObjectSelectorExpression(s.MatchLabels.Keys.Single(), "In", [.. s.MatchLabels.Values]),
-            { MatchLabels: null or { Count: 0 }, MatchExpressions: [{ Operator: "In" } only] } => only,
-            _ => null,
-        }).ToList();
-        return terms.Contains(null) || terms.DistinctBy(term => term!.Key).Count() > 1
-            ? throw new FormatException($"its {field} can't be written as one selector. Give the selected objects a common label, and select that")
-            : new ObjectSelector(MatchExpressions: [terms[0]! with { Values = [.. terms.SelectMany(term => term!.Values ?? []).Distinct()] }]);
-    }
 
     private static MetalLbObject? Read(JsonElement o)
     {

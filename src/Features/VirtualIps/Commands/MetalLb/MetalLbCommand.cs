@@ -9,10 +9,8 @@ using Fabric.Messages;
 namespace Fabric.VirtualIps;
 
 /// <summary><c>fabric convert metallb</c></summary>
-internal sealed class ConvertCommand(CommonOptions common, Kubectl kubectl)
+internal sealed class MetalLbCommand(CommonOptions common, Kubectl kubectl)
 {
-    public const string Name = "convert";
-
     private static string MetalLbKinds => string.Join(',',
         ["ipaddresspools.metallb.io", "l2advertisements.metallb.io", .. InstalledFeatures.Of<IMetalLbConverter>().SelectMany(f => f.Resources), "namespaces"]);
 
@@ -21,17 +19,13 @@ internal sealed class ConvertCommand(CommonOptions common, Kubectl kubectl)
         Description = "A file with MetalLB's objects; - is standard input. Default: the objects in the cluster, read with kubectl", HelpName = "FILE",
     };
 
-    public Command Create(Action<Command, string[]> setExamples)
+    public Command Create()
     {
         var metalLb = new Command("metallb",
             $"Prints Fabric's objects for MetalLB's pools{string.Concat(InstalledFeatures.Of<IMetalLbConverter>().Select(f => f.Description))}, "
             + "and changes nothing. Exit code 1: an object can't be converted, and is omitted.") { _files };
         metalLb.SetAction(RunAsync);
-        var convert = new Command(Name, "Converts another project's objects into Fabric's.") { metalLb };
-        string[] lines = ["fabric convert metallb >pools.yaml", "fabric convert metallb -f metallb.yaml | kubectl apply -f -"];
-        setExamples(metalLb, lines);
-        setExamples(convert, lines[..1]);
-        return convert;
+        return metalLb;
     }
 
     private async Task<int> RunAsync(ParseResult parsed, CancellationToken cancellationToken)
