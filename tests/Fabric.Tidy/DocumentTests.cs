@@ -23,11 +23,16 @@ public sealed partial class DocumentTests
     }
 
     [Fact]
-    public void The_manual_has_at_most_18000_words_without_reference_and_design()
+    public void A_page_of_the_manual_has_about_1200_words_at_most()
     {
+        const int MaxWords = 1400;
         string[] parts = ["README.md", "docs/concepts.md", "docs/install/", "docs/guides/", "docs/operate/"];
-        var pages = Tree.Ending(".md").Where(file => parts.Any(part => file.Path.StartsWith(part, StringComparison.Ordinal)));
-        Assert.InRange(pages.Sum(page => page.Text.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries).Length), 1, 18_000);
+        foreach (var page in Tree.Ending(".md").Where(file => parts.Any(part => file.Path.StartsWith(part, StringComparison.Ordinal))))
+        {
+            if (page.Text.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries).Length is > MaxWords and var words)
+                _findings.Add(page, 1, $"it has {words} words: split it, or move what is only looked up to docs/reference");
+        }
+        _findings.AssertNone();
     }
 
     [Fact]
