@@ -56,7 +56,8 @@ public sealed partial class Redaction
         if (name.StartsWith("*.", StringComparison.Ordinal))
             return $"*.{RedactDomain(name[2..])}";
 
-        var redacted = string.Join('.', name.Split('.').Select(label => pseudonyms.MapName("dns", label)));
+        // A wildcard can't match part of a pseudonym, so it stands for its whole label.
+        var redacted = string.Join('.', name.Split('.').Select(label => label.AsSpan().ContainsAny('*', '?') ? "?*" : pseudonyms.MapName("dns", label)));
         // A single label may be a common word, so don't register it for replacement in other texts.
         return name.Contains('.', StringComparison.Ordinal) ? _replacements[name] = redacted : redacted;
     }

@@ -11,9 +11,9 @@ namespace Fabric.DomainNames;
 /// </remarks>
 public sealed class DomainClauses
 {
-    private readonly ILookup<string, DomainClause> _byPattern;
+    private readonly DomainIndex<DomainClause> _byPattern;
 
-    private DomainClauses(ImmutableArray<DomainClause> all) => (All, _byPattern) = (all, all.ToLookup(c => c.Rule.Domain!, StringComparer.Ordinal));
+    private DomainClauses(ImmutableArray<DomainClause> all) => (All, _byPattern) = (all, new(all, clause => clause.Rule.Domain!));
 
     public static DomainClauses None { get; } = new([]);
 
@@ -37,11 +37,10 @@ public sealed class DomainClauses
 
     public bool Matches(DnsAnswer answer) => answer.Names.Any(Matches);
 
-    public bool Matches(string name) => !All.IsEmpty && DomainPattern.Matching(name).Any(_byPattern.Contains);
+    public bool Matches(string name) => !All.IsEmpty && _byPattern.Find(name).Any();
 
     /// <summary>The clauses with one of an answer's names.</summary>
-    public DomainClause[] Matching(DnsAnswer answer) => All.IsEmpty ? []
-        : [.. answer.Names.SelectMany(DomainPattern.Matching).SelectMany(pattern => _byPattern[pattern])];
+    public DomainClause[] Matching(DnsAnswer answer) => All.IsEmpty ? [] : [.. answer.Names.SelectMany(_byPattern.Find)];
 }
 
 /// <summary>The peer clause of a rule with a domain name.</summary>

@@ -15,12 +15,12 @@ public sealed record DomainsResult(
         [
             .. from pod in dns.Pods
                where snapshot.State.Ports.ContainsKey(pod.Key)
-               let rules = (snapshot.State.Policies.Pods.GetValueOrDefault(pod.Value.Pod)?.Rules ?? [])
-                   .Select(r => snapshot.State.Policies.Rules.GetValueOrDefault(r.Rule)).OfType<PolicyRule>().ToLookup(rule => rule.Domain)
+               let applied = (snapshot.State.Policies.Pods.GetValueOrDefault(pod.Value.Pod)?.Rules ?? [])
+                   .Select(r => snapshot.State.Policies.Rules.GetValueOrDefault(r.Rule)).OfType<PolicyRule>()
+               let rules = new DomainIndex<PolicyRule>(applied.Where(rule => rule.Domain is not null), rule => rule.Domain!)
                from answer in pod.Value.All
                orderby pod.Value.Pod, answer.Name, answer.Address
-               select new DomainEntry(pod.Value.Pod, answer,
-                   [.. answer.Names.SelectMany(DomainPattern.Matching).SelectMany(pattern => rules[pattern]).Select(rule => $"{rule}").Distinct()]),
+               select new DomainEntry(pod.Value.Pod, answer, [.. answer.Names.SelectMany(rules.Find).Select(rule => $"{rule}").Distinct()]),
         ], snapshot.AsOf);
 
     /// <exception cref="HistoryException">The journal of DNS answers does not go back that far.</exception>

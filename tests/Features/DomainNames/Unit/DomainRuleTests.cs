@@ -29,22 +29,44 @@ public sealed class DomainRuleTests
     [InlineData("*.example.org", "badexample.org", false)]
     [InlineData("*.example.org", "www.example.org.evil.test", false)]
     [InlineData("_sip._tcp.example.org", "_sip._tcp.example.org", true)]
-    public void A_wildcard_stands_for_one_or_more_whole_labels(string pattern, string name, bool matches)
+    [InlineData("?*.example.org", "www.example.org", true)]
+    [InlineData("?*.example.org", "a.b.example.org", false)]
+    [InlineData("?*.example.org", "example.org", false)]
+    [InlineData("api-*.example.org", "api-1.example.org", true)]
+    [InlineData("api-*.example.org", "api-1.evil.example.org", false)]
+    [InlineData("api-?.example.org", "api-12.example.org", false)]
+    [InlineData("s3.*.example.org", "s3.eu.example.org", true)]
+    [InlineData("s3.*.example.org", "s3.a.b.example.org", false)]
+    [InlineData("*.s3-*.example.org", "a.b.s3-eu.example.org", true)]
+    [InlineData("*.s3-*.example.org", "s3-eu.example.org", false)]
+    [InlineData("*example.org", "example.org", true)]
+    [InlineData("*example.org", "www.example.org", false)]
+    public void A_first_wildcard_stands_for_whole_labels_and_the_others_stay_within_one(string pattern, string name, bool matches)
     {
         _cluster.Policy(Admin($$"""{"action": "Accept", "to": [{"domainNames": ["{{pattern}}"]}]}, {"action": "Deny", "to": [{"networks": ["0.0.0.0/0"]}]}"""));
 
         Assert.Equal(matches, Allows(name, "tcp/443"));
-        Assert.Equal(matches, DomainPattern.Matching(name).Contains(DomainPattern.Normalize(pattern, out _)));
+        Assert.Equal(matches, new DomainIndex<string>([pattern], text => DomainPattern.Normalize(text, out _)).Find(name).Any());
     }
+
+    [Theory]
+    [InlineData("*.example.org", "api-*.example.org", true)]
+    [InlineData("*.example.org", "*.a.example.org", true)]
+    [InlineData("?*.example.org", "*.example.org", false)]
+    [InlineData("a?.example.org", "a*.example.org", false)]
+    public void A_pattern_matches_another_only_if_it_matches_all_its_names(string pattern, string other, bool matches) =>
+        Assert.Equal(matches, DomainPattern.Matches(pattern, other));
 
     [Theory]
     [InlineData("org", "at least two labels")]
     [InlineData("*.org", "at least two labels")]
     [InlineData("", "at least two labels")]
     [InlineData("-a.example.org", "at least two labels")]
-    [InlineData("*", "only as its first label")]
-    [InlineData("api-*.example.org", "only as its first label")]
-    [InlineData("a.*.example.org", "only as its first label")]
+    [InlineData("*", "must end in a domain")]
+    [InlineData("example.*", "must end in a domain")]
+    [InlineData("api.*.org", "must end in a domain")]
+    [InlineData("?*.org", "must end in a domain")]
+    [InlineData("**.example.org", "may not have **")]
     [InlineData("bücher.example", "xn--")]
     [InlineData("192.0.2.1", "by its CIDR")]
     [InlineData("https://example.org", "must be NAME, NAME:PORT")]

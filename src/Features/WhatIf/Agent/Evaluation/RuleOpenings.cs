@@ -107,9 +107,10 @@ internal sealed class RuleOpenings(Scenario scenario, Stages stages, TeamView? t
             from name in NamesOf(entry.Rule)
             from port in PortsOf(entry)
             select (name, port)).ToLookup(entry => entry.name, entry => entry.port);
+        var domains = new DomainIndex<string>(allowed.Select(ports => ports.Key), pattern => pattern);
         return from entry in wasIsolated ? After.Compiled.RulesOf(side.New, side.Direction) : []
                from name in NamesOf(entry.Rule)
-               let patterns = entry.Rule.Domain is null ? [name] : DomainPattern.Matching(name)
+               let patterns = entry.Rule.Domain is null ? [name] : domains.Find(name)
                let ports = PortsOf(entry).RemoveAll(port => Covers(patterns.SelectMany(pattern => allowed[pattern]), port))
                where !ports.IsEmpty
                select side.Opening(name, null, ports, entry.Rule);
