@@ -12,6 +12,8 @@ internal static class CiliumConversion
         PodPoolConverter.Convert,
         BgpConverter.Convert,
         AddressConverter.Convert,
+        PolicyConversion.Convert,
+        NetworkPolicyReview.Convert,
     ];
 
     /// <param name="output">It may have notes from reading the input.</param>
