@@ -1,10 +1,8 @@
-using System.Text.RegularExpressions;
-
 namespace Fabric.Node.Install;
 
 /// <summary>Where the node's container runtime looks for CNI plugins and for their configuration: paths on the host.</summary>
 /// <param name="Source">The runtime, and the file or directory from which the paths were determined.</param>
-public sealed partial record RuntimeDirectories(string Source, string BinDir, string ConfDir)
+public sealed record RuntimeDirectories(string Source, string BinDir, string ConfDir)
 {
     /// <summary>The network name that the runtime is configured to use; empty if it uses the first file by name.</summary>
     public string Network { get; init; } = "";
@@ -16,9 +14,6 @@ public sealed partial record RuntimeDirectories(string Source, string BinDir, st
 
     private const string DefaultConfDir = "/etc/cni/net.d";
 
-    /// <summary>The default data directories of k3s and RKE2.</summary>
-    private static readonly string[] RancherDataDirs = ["/var/lib/rancher/k3s", "/var/lib/rancher/rke2"];
-
     /// <summary>Finds the runtime that runs this container.</summary>
     /// <param name="mounts">
     /// This process's <c>/proc/self/mountinfo</c>: a host may have several runtimes, and the paths of a container's own files tell them apart.
@@ -28,15 +23,7 @@ public sealed partial record RuntimeDirectories(string Source, string BinDir, st
     {
         if (mounts.Contains("/containers/storage/", StringComparison.Ordinal) && CrioConfiguration.IsInstalled(host))
             return CrioConfiguration.Read(host);
-        foreach (var dataDir in BundledContainerd().Matches(mounts).Select(m => m.Groups["data"].Value).Concat(RancherDataDirs).Distinct())
-        {
-            // This file may be left over from an earlier k3s installation, although another runtime runs this container.
-            var file = $"{dataDir}/agent/etc/containerd/config.toml";
-            if (mounts.Contains("/agent/containerd/", StringComparison.Ordinal) && host.Resolve(file) is not null
-                && ContainerdConfiguration.Read(host, file) is { } bundled)
-                return bundled;
-        }
-        return ContainerdConfiguration.Read(host, "/etc/containerd/config.toml")
+        return BundledContainerd.Find(host, mounts) ?? ContainerdConfiguration.Read(host, "/etc/containerd/config.toml")
             ?? (CrioConfiguration.IsInstalled(host) ? CrioConfiguration.Read(host) : new RuntimeDirectories("defaults", DefaultBinDir, DefaultConfDir));
     }
 
@@ -49,7 +36,4 @@ public sealed partial record RuntimeDirectories(string Source, string BinDir, st
     }
 
     private static string TrimTrailingSlash(string directory) => directory.Length > 1 ? directory.TrimEnd('/') : directory;
-
-    [GeneratedRegex(@"(?<data>/[^\s:=,]+)/agent/containerd/io\.containerd\.")]
-    private static partial Regex BundledContainerd();
 }

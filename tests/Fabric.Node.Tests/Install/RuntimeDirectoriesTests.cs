@@ -99,6 +99,47 @@ public sealed class RuntimeDirectoriesTests : IDisposable
         Assert.Equal(("/opt/containerd", "/etc/cni/net.d"), Found());
     }
 
+    [Theory]
+    [InlineData("/etc/k0s/containerd.toml", "/var/lib/k0s/containerd")]
+    [InlineData("/etc/k0s/containerd.toml", "/data/cluster/containerd")]
+    [InlineData("/var/snap/microk8s/current/args/containerd.toml", "/var/snap/microk8s/common/var/lib/containerd")]
+    // With /var on a file system of its own.
+    [InlineData("/var/snap/microk8s/current/args/containerd.toml", "/snap/microk8s/common/var/lib/containerd")]
+    [InlineData("/var/snap/k8s/common/etc/containerd/config.toml", "/var/snap/k8s/common/var/lib/containerd")]
+    [InlineData("/var/lib/rancher/rke2/agent/etc/containerd/config.toml", "/lib/rancher/rke2/agent/containerd")]
+    public void A_distributions_configuration_counts_only_if_its_containerd_runs_this_container(string file, string root)
+    {
+        Write(Containerd, "[plugins.cri.cni]\nbin_dir = '/opt/of-docker'");
+        Write("/data/cluster/bin/containerd", "");
+        Write(file, "version = 3\nimports = ['/etc/drop-ins/*.toml']");
+        Write("/etc/drop-ins/cni.toml", "plugins.'io.containerd.cri.v1.runtime'.cni.bin_dir = '/opt/bundled'");
+        Assert.Equal("/opt/bundled", Found(In(root)).Bin);
+        Assert.Equal("/opt/of-docker", Found(In("/var/lib/containerd")).Bin);
+    }
+
+    [Fact]
+    public void The_directories_of_MicroK8s_follow_a_snap_refresh()
+    {
+        Write("/var/snap/microk8s/8384/args/containerd.toml", """
+            version = 2
+            [plugins."io.containerd.grpc.v1.cri".cni]
+            bin_dir = "/var/snap/microk8s/8384/opt/cni/bin"
+            conf_dir = "/var/snap/microk8s/8384/args/cni-network"
+            """);
+        File.CreateSymbolicLink($"{_root}/var/snap/microk8s/current", "8384");
+        Assert.Equal(("/var/snap/microk8s/current/opt/cni/bin", "/var/snap/microk8s/current/args/cni-network"),
+            Found(In("/var/snap/microk8s/common/var/lib/containerd")));
+    }
+
+    [Fact]
+    public void Talos_has_the_configuration_for_pods_beside_that_of_its_system_services()
+    {
+        Write(Containerd, "version = 3");
+        Write("/etc/cri/containerd.toml", "version = 3\nimports = ['/etc/cri/conf.d/cri.toml']");
+        Write("/etc/cri/conf.d/cri.toml", "plugins.'io.containerd.cri.v1.runtime'.cni.bin_dirs = ['/var/opt/cni']");
+        Assert.Equal("/var/opt/cni", Found(In("/var/lib/containerd")).Bin);
+    }
+
     [Fact]
     public void Symbolic_links_resolve_as_on_the_host()
     {
@@ -200,6 +241,8 @@ public sealed class RuntimeDirectoriesTests : IDisposable
     }
 
     public void Dispose() => _root.Delete(recursive: true);
+
+    private static string In(string root) => $"1 0 8:1 {root}/io.containerd.grpc.v1.cri/sandboxes/a/hostname /etc/hostname rw - ext4 /dev/sda1 rw";
 
     private (string Bin, string Conf) Found(string mounts = "")
     {
