@@ -41,7 +41,17 @@ internal static class FirewallCheck
                 return CheckResult.Warn(Name, $"firewalld does not trust {s_gateway}",
                     $"firewall-cmd --permanent --zone=trusted --add-interface={s_gateway}; firewall-cmd --reload");
             }
-            if (tokens is [.., "policy", "drop"] && !HasGateway(listTable(table)))
+            if (tokens is not [.., "policy", "drop"])
+                continue;
+            var rules = listTable(table);
+            // ufw restores only its own chains at boot, so a rule that iptables has added elsewhere does not last.
+            string[] ufwChains = [.. rules.Split("\tchain ").Where(chain => chain.StartsWith("ufw", StringComparison.Ordinal))];
+            if (ufwChains.Length > 0 && !ufwChains.Any(HasGateway))
+            {
+                return CheckResult.Warn(Name, $"ufw drops forwarded packets by default, and has no rule of its own for {s_gateway}",
+                    $"ufw allow in on {s_gateway}; ufw route allow in on {s_gateway}; ufw route allow out on {s_gateway}");
+            }
+            if (!HasGateway(rules))
             {
                 return CheckResult.Warn(Name, $"the table {table} drops forwarded packets by default, and has no rule for {s_gateway}",
                     $"accept forwarded packets from and to {s_gateway} (docs/install/distributions.md)");

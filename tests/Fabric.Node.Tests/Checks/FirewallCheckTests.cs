@@ -18,6 +18,8 @@ public sealed class FirewallCheckTests
     [InlineData($"table ip filter {{ chain FORWARD {{ {Forward} policy accept; }}; }}", null)]
     [InlineData($"table ip filter {{ chain FORWARD {{ {Forward} policy drop; }}; }}", "the table ip filter drops forwarded packets")]
     [InlineData($"table ip6 filter {{ chain FORWARD {{ {Forward} policy drop; iifname fabric-gw accept; oifname fabric-gw accept; }}; }}", null)]
+    [InlineData($"table ip filter {{ chain ufw-user-forward {{ }}; chain FORWARD {{ {Forward} policy drop; iifname fabric-gw accept; }}; }}", "ufw drops")]
+    [InlineData($"table ip6 filter {{ chain ufw6-user-forward {{ iifname fabric-gw accept; }}; chain FORWARD {{ {Forward} policy drop; }}; }}", null)]
     [InlineData($"table inet firewalld {{ {Zones} chain filter_FORWARD {{ {Forward} goto filter_FWD_public; }}; }}", "firewalld does not trust")]
     [InlineData($"table inet firewalld {{ {Zones} chain filter_FORWARD {{ {Forward} iifname fabric-gw goto filter_FWD_public; }}; }}", "firewalld does not trust")]
     [InlineData($"table inet firewalld {{ {Zones} chain filter_FORWARD {{ {Forward} iifname fabric-gw goto filter_FWD_trusted; }}; }}", null)]
