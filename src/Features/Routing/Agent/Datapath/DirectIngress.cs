@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Fabric.Datapath.Drivers;
 using Fabric.Entities;
 using Fabric.Linux.Route;
 using Fabric.Messages;
@@ -16,28 +17,32 @@ internal static class DirectIngress
     public const string Table = "netdev fabric-direct";
 
     /// <summary>The interfaces that may have a route to peers: those with any address, because an unnumbered uplink has only a link-local one.</summary>
-    public static IEnumerable<string> DevicesOf(RouteNetlink host)
+    private static IEnumerable<string> DevicesOf(RouteNetlink host)
     {
-        var addressed = host.ListAddresses().Select(address => address.LinkIndex).ToHashSet();
+        var addressed = host.ListAddresses().Where(address => !ManagedAddress.IsVirtualIp(address)).Select(address => address.LinkIndex).ToHashSet();
         return host.ListLinks()
             .Where(link => addressed.Contains(link.Index) && (link.Flags & LinkFlags.Loopback) == 0 && link.Name != GatewayLayout.Device.Value)
             .Where(link => !LinkAlias.TryParse(link.Alias, out _) && link.Name.AsSpan().IndexOfAny("\"*\\") < 0)
             .Select(link => link.Name).Order(StringComparer.Ordinal);
     }
 
-    /// <summary>The table's nft script. A packet passes only on an interface that routes to its source (strict reverse path forwarding, RFC 3704).</summary>
-    public static string Render(BridgeEvent.BridgeConfigured bridge, IEnumerable<string> devices)
+    /// <summary>The table's nft script. A packet passes only on an interface that routes to its source.</summary>
+    public static string Render(BridgeEvent.BridgeConfigured bridge, RouteNetlink host)
     {
-        var text = new StringBuilder($"table {Table}\ndelete table {Table}\ntable {Table} {{\n    chain direct {{\n");
+        var text = new StringBuilder($"table {Table}\ndelete table {Table}\ntable {Table} {{\n");
+        text.Append(CultureInfo.InvariantCulture, $"    chain to_bridge {{\n        ether saddr set {RoutingMacs.Direct} fwd to \"{bridge.Gateway}\"\n    }}\n");
+        text.Append("    chain reverse_path {\n");
+        foreach (var rule in ReversePathFilter.RulesOf(host, [.. bridge.ClusterCidrs], "goto to_bridge"))
+            text.Append(CultureInfo.InvariantCulture, $"        {rule}\n");
+        text.Append("    }\n    chain direct {\n");
         foreach (var localCidr in DirectRules.LocalRanges(bridge))
         {
             var (family, cluster) = (DirectRules.FamilyOf(localCidr), string.Join(", ", bridge.ClusterCidrs.Where(cidr => cidr.IsV6 == localCidr.IsV6)));
             text.Append(CultureInfo.InvariantCulture, $"        meta iiftype ether meta pkttype host {family} daddr {localCidr} {family} saddr {{ {cluster} }}")
-                .Append(CultureInfo.InvariantCulture, $" meta mark set 0x{RoutingLayout.DirectMark:x} fib saddr . mark . iif oif exists meta mark set 0")
-                .Append(CultureInfo.InvariantCulture, $" ether saddr set {RoutingMacs.Direct} fwd to \"{bridge.Gateway}\"\n");
+                .Append(" goto reverse_path\n");
         }
         text.Append("    }\n");
-        foreach (var (index, device) in devices.Index())
+        foreach (var (index, device) in DevicesOf(host).Index())
         {
             text.Append(CultureInfo.InvariantCulture,
                 $"    chain ingress{index} {{\n        type filter hook ingress device \"{device}\" priority 0; policy accept;\n        jump direct\n    }}\n");

@@ -51,7 +51,7 @@ internal sealed record RoutingHostSetup(
         // The host's own packets to peers come back from the bridge with a local source address.
         host.Sysctls.Set($"net/ipv4/conf/{Bridge.Gateway}/accept_local", "1", host.Changes);
         host.Changes.AddRange(DirectRoutes.Reconcile(host.Netlink, this, host.Bypassed));
-        if (host.Tables.Write(DirectIngress.Table, DirectIngress.Render(Bridge, DirectIngress.DevicesOf(host.Netlink))))
+        if (host.Tables.Write(DirectIngress.Table, DirectIngress.Render(Bridge, host.Netlink)))
             host.Changes.Add($"nft table {DirectIngress.Table} replaced");
     }
 
