@@ -13,7 +13,9 @@ public sealed partial class LabContainerd
         Directory.CreateDirectory(host.Folder + ConfDir);
         var made = Start(node.Namespace, host, BinDir, ConfDir);
         // Where an agent looks it up. The machine's own, of which the host has a copy, may name other directories.
-        File.Copy(made.ConfigurationFile, Directory.CreateDirectory(host.Folder + "/etc/containerd").FullName + "/config.toml", overwrite: true);
+        var file = host.Folder + (host.IsImmutable ? "/etc/cri/containerd.toml" : "/etc/containerd/config.toml");
+        Directory.CreateDirectory(Path.GetDirectoryName(file)!);
+        File.Copy(made.ConfigurationFile, file, overwrite: true);
         return made;
     }
 

@@ -42,10 +42,16 @@ public sealed class LabControlPlaneServer : IAsyncDisposable
             (not null, { Method: nameof(cluster.BackUp) }) => cluster.BackUp,
             (not null, { Method: nameof(cluster.Restore) }) => cluster.Restore,
             (not null, { Method: nameof(cluster.Kill) }) => cluster.Kill,
-            (not null, { Method: nameof(cluster.Restart) }) => cluster.Restart,
+            (not null, { Method: nameof(cluster.Restart) }) => () => Restart(cluster, request),
             _ => throw new LabException(request.Method, 0, "the method is unknown, or no control plane was started"),
         };
         method();
+    }
+
+    private static void Restart(LabKubernetes cluster, Request request)
+    {
+        cluster.Arguments = [.. request.Arguments.OfType<string>()];
+        cluster.Restart();
     }
 
     private async Task AcceptAsync()

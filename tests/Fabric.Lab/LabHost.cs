@@ -44,10 +44,13 @@ public sealed class LabHost(string folder, params IReadOnlyList<(string Source, 
     /// <summary>The root directory as this machine sees it, without what is mounted there.</summary>
     public string Folder { get; } = folder;
 
+    /// <summary>Whether it is a <see cref="LabImmutableHost"/>.</summary>
+    public bool IsImmutable { get; init; }
+
     /// <summary>What to put before a command so that it, the same process, is the first one on the node.</summary>
     internal IReadOnlyList<string> Command =>
     [
         "unshare", "--mount", "--propagation", "private", "sh", "-ec", Script, "sh", Folder, Path.GetTempPath().TrimEnd('/'),
-        .. mounts.SelectMany(m => new[] { m.Source, m.Path }), "--",
+        .. mounts.SelectMany(m => new[] { m.Source, m.Path }), "--", .. IsImmutable ? LabImmutableHost.RuntimeCommand : [],
     ];
 }

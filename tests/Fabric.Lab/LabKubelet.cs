@@ -39,20 +39,20 @@ public sealed class LabKubelet : IDisposable
     ];
 
     /// <summary>Joins the node to the cluster as a Node of its name, and starts containerd for it.</summary>
-    public static LabKubelet Start(ILabNode node, LabKubernetes cluster)
+    public static LabKubelet Start(ILabNode node, LabKubernetes cluster, bool isImmutable = false)
     {
         List<(string Source, string Path)> mounts = [(LabKubernetes.Assets, Programs)];
         // Open vSwitch of a host has its sockets there.
         if (node is LabNode { Ovs: var ovs })
             mounts.Add((ovs.RunFolder, "/run/openvswitch"));
-        var host = new LabHost(Path.Combine(Path.GetTempPath(), LabCleanup.UniqueName("host")), [.. mounts]);
+        var host = new LabHost(Path.Combine(Path.GetTempPath(), LabCleanup.UniqueName("host")), [.. mounts]) { IsImmutable = isImmutable };
         var runtime = LabContainerd.Start(node, host);
         var folder = Directory.CreateDirectory(host.Folder + "/var/lib/kubelet").FullName;
         File.WriteAllText(Path.Combine(folder, "config.yaml"), Configuration(cluster, runtime.MakeCgroup()));
         File.Copy(cluster.KubeconfigFor($"system:node:{node.Name}", "system:nodes"), Path.Combine(folder, "kubeconfig"));
         string[] command =
         [
-            .. runtime.Enter, "sh", "-ec", Script, "sh",
+            .. runtime.Enter, .. isImmutable ? LabImmutableHost.KubeletCommand : [], "sh", "-ec", Script, "sh",
             $"{Programs}/kubelet", "--config=/var/lib/kubelet/config.yaml", "--kubeconfig=/var/lib/kubelet/kubeconfig",
             $"--container-runtime-endpoint=unix://{runtime.Socket}", $"--hostname-override={node.Name}",
             node is LabNode { AddressV6: { } second } ? $"--node-ip={node.Address},{second}" : $"--node-ip={node.Address}",
@@ -63,7 +63,8 @@ public sealed class LabKubelet : IDisposable
     }
 
     /// <summary>Runs a script on its host.</summary>
-    public string Shell(string script) => LabCommand.Run(Runtime.Enter[0], [.. Runtime.Enter.Skip(1), "sh", "-ec", script]);
+    public string Shell(string script) =>
+        LabCommand.Run(Runtime.Enter[0], [.. Runtime.Enter.Skip(1), .. Host.IsImmutable ? [LabImmutableHost.Busybox] : (string[])[], "sh", "-ec", script]);
 
     /// <summary>Ends it, containerd and all that they run. Pods are not detached.</summary>
     public void Dispose() => _cleanup.Dispose();

@@ -169,7 +169,7 @@ public sealed partial class LabKubernetes : IDisposable
     /// <summary>Starts the API server again after <see cref="Kill"/>; it is ready when this returns.</summary>
     public void Restart()
     {
-        if (IsForwarded(nameof(Restart)))
+        if (IsForwarded(nameof(Restart), [.. Arguments]))
             return;
         _server = LaunchServer();
         AwaitReady();

@@ -44,6 +44,8 @@ public class KubeletLab : IAsyncLifetime
 
     protected virtual bool HasIpv6Underlay => false;
 
+    protected virtual bool HasImmutableHosts => false;
+
     /// <summary>The reason to skip its tests, or null.</summary>
     protected virtual string? Missing => LabRequirements.Missing ?? LabKubernetes.MissingForNodes ?? LabContainerd.Missing
         ?? ImageLab.MissingImage ?? LabKubeProxy.Missing(KubeProxyMode.Nftables);
@@ -59,6 +61,12 @@ public class KubeletLab : IAsyncLifetime
         if (isOutsideOfGuest)
             underlay.TakeNic("eth0");
         _cluster = Keep(LabKubernetes.StartForNodes(ServerAddress, PodCidrs, ServiceCidrs));
+        if (ServerArguments(_cluster.Folder) is [_, ..] arguments)
+        {
+            _cluster.Arguments = arguments;
+            _cluster.Kill();
+            _cluster.Restart();
+        }
         if (!isOutsideOfGuest)
         {
             underlay.Namespace.Ip("address", "add", $"{ServerAddress}/24", "dev", LabUnderlay.Device);
@@ -109,7 +117,7 @@ public class KubeletLab : IAsyncLifetime
         // The route for service addresses, until kube-proxy's rules give them a destination.
         node.Namespace.Ip("route", "replace", "default", "via", ServerAddress);
         StartProxy(node);
-        var kubelet = Keep(LabKubelet.Start(node, Cluster));
+        var kubelet = Keep(LabKubelet.Start(node, Cluster, HasImmutableHosts));
         Load(kubelet.Runtime);
         _nodes.Add(node);
         _kubelets.Add(kubelet);
@@ -170,6 +178,9 @@ public class KubeletLab : IAsyncLifetime
             throw new EndToEndException(text.ToString(), e);
         }
     }
+
+    /// <summary>Further arguments of the API server, whose files go into the folder.</summary>
+    protected virtual IReadOnlyList<string> ServerArguments(string folder) => [];
 
     protected virtual ILabNode NewNode(LabUnderlay underlay) => LabNode.Create(underlay);
 

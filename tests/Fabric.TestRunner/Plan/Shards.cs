@@ -23,6 +23,7 @@ internal static class Shards
         ("check-faults", 15, Needs.Images, ["Checks/CheckDiagnosis"]),
         ("operations", 20, Needs.Images, ["DocumentedOperation"]),
         ("install", 15, Needs.Images, ["Helm/Helm", "OvsInPod"]),
+        ("talos", 10, Needs.Images, ["Helm/Talos"]),
         ("migration", 15, Needs.Images, ["*/FlannelMigration", "Kubelet"]),
         ("guides", 20, Needs.Images, ["GuideExample", "Routing/RoutingGuide", "Services/KubeletService", "Egress/KubeletEgress", "WhatIf/KubeletWhatIf"]),
         ("ip-pools-guide", 10, Needs.Images, ["IpPools/KubeletPool"]),
@@ -55,6 +56,7 @@ internal static class Shards
         Part[] named =
         [
             new("kernel-cluster", Minutes(20), InGuest(EndToEnd, ClassSelection.Of(s_cluster)).Needing(Needs.Images).WithKubernetes()),
+            new("kernel-talos", Minutes(15), InGuest(EndToEnd, ClassSelection.Of("Helm/Talos")).Needing(Needs.Images).WithKubernetes()),
             new("kernel-encryption", Minutes(15), InGuest(EndToEnd, new(s_encryption, ["*Image"])), InGuest(KernelTests, ClassSelection.Of("Encryption/*"))),
             new("kernel-image", Minutes(5), InGuest(EndToEnd, ClassSelection.Of("Encryption/EncryptedImage")).Needing(Needs.Images)),
             new("kernel-routing", Minutes(15), InGuest(EndToEnd, ClassSelection.Of("Bgp/*", "Routing/DirectRouting", "Routing/RoutingMode"))),
