@@ -12,6 +12,7 @@ internal static class LabImmutableHost
     private const string HostScript = """
         mkdir -p /var/lab/usr/bin /var/lab/usr/lib/modules /var/lib/kubelet /var/lib/cni /var/log/pods /var/log/containers /etc/cni
         cp /bin/busybox /var/lab
+        mount --make-rprivate /
         for directory in /var /opt /run /etc/cni /var/lib/kubelet; do mount --rbind "$directory" "$directory"; done
         cd /var/lab/usr
         cp -a /usr/lib64 .
@@ -38,7 +39,10 @@ internal static class LabImmutableHost
         ln -s usr/lib lib
         ln -s usr/lib64 lib64
         ln -s /run var/run
-        for path in /dev /proc /sys /run /usr /etc/cni /var/lib/kubelet /var/log /opt/kubernetes "$1"; do mkdir -p ".$path"; mount --rbind "$path" ".$path"; done
+        for path in /dev /proc /sys /run /usr /etc/cni /var/lib/kubelet /var/log /opt/kubernetes "$1"; do
+          mkdir -p ".$path"
+          mount --rbind "$path" ".$path"
+        done
         mount -o remount,bind,ro /var/lab/kubelet/etc/cni
         shift
         exec chroot . "$@"
@@ -49,5 +53,5 @@ internal static class LabImmutableHost
 
     /// <summary>What to put before the kubelet, on the host.</summary>
     public static IReadOnlyList<string> KubeletCommand =>
-        [Busybox, "unshare", "--mount", "--propagation", "unchanged", Busybox, "sh", "-ec", KubeletScript, "sh", Path.GetTempPath().TrimEnd('/')];
+        [Busybox, "unshare", "--mount", "--propagation", "shared", Busybox, "sh", "-ec", KubeletScript, "sh", Path.GetTempPath().TrimEnd('/')];
 }

@@ -107,3 +107,6 @@ public sealed class GatewaySysctls(RouteNetlink host, Sysctl sysctl, Action<Sysc
         }
     }
 }
+
+/// <summary>Called before one of the host's sysctls is changed, so that uninstalling can restore it. It may be called on any thread.</summary>
+public delegate void BeforeSysctlChange(SysctlChange change);

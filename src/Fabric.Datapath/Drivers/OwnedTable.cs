@@ -26,6 +26,10 @@ public sealed partial class OwnedTable(string name) : IDisposable
         return true;
     }
 
+    /// <summary>Runs commands that change only the elements of the table's dynamic sets, which <see cref="Write"/> does not compare.</summary>
+    /// <exception cref="NftablesException">nft refuses the commands.</exception>
+    public void ChangeDynamicSets(string commands) => _nftables.Run(commands);
+
     /// <returns>False if there was no such table.</returns>
     public bool Delete()
     {

@@ -28,7 +28,7 @@ internal static class AddressMessage
             Index = address.LinkIndex,
         });
         writer.Address(Local, address.Address);
-        writer.Address(Address, address.Address);
+        writer.Address(Address, address.Peer ?? address.Address);
         var flags = address.Flags & (AddressFlags.NoDad | AddressFlags.NoPrefixRoute);
         if (flags != 0)
             writer.U32(FlagBits, (uint)flags);
@@ -69,6 +69,7 @@ internal static class AddressMessage
         {
             LinkIndex = header.Index,
             Address = localAddress,
+            Peer = localAddress.Equals(address) ? null : address,
             PrefixLength = header.PrefixLength,
             Scope = (AddressScope)header.Scope,
             Flags = (AddressFlags)flags,

@@ -14,6 +14,9 @@ public sealed record InterfaceAddress
     /// <summary>The length of its subnet's prefix: 0–32 or 0–128 bits.</summary>
     public required int PrefixLength { get; init; }
 
+    /// <summary>The other side's address on a point-to-point link; null if there is none.</summary>
+    public IPAddress? Peer { get; init; }
+
     /// <summary>Where it is valid.</summary>
     public AddressScope Scope { get; init; }
 

@@ -30,6 +30,7 @@ internal static class ControlPlane
 
     /// <summary>Registers the drivers for the host's kernel, Open vSwitch and the cluster store.</summary>
     public static IServiceCollection AddHostDrivers(this IServiceCollection services) => services
+        .AddSingleton(OpenSysctlBackup)
         .AddSingleton<IKernel>(OpenKernel)
         .AddSingleton<IHostProbe>(s => new IcmpProbe(s.GetRequiredService<TimeProvider>(), s.GetLogger<IcmpProbe>()))
         .AddSingleton(s =>
@@ -200,7 +201,6 @@ internal static class ControlPlane
     private static LinuxKernel OpenKernel(IServiceProvider services)
     {
         var (options, log) = (services.GetRequiredService<NodeOptions>(), services.GetLogger<LinuxKernel>());
-        var backup = new SysctlBackup(services.GetRequiredService<StateDirectory>().Path, services.GetRequiredService<NodeParameters>().BootId);
         var sysctl = new Sysctl(options.SysctlDir);
         try
         {
@@ -214,12 +214,19 @@ internal static class ControlPlane
         }
         try
         {
-            return new LinuxKernel(options.DatapathType == "netdev", sysctl, log, change => RecordSysctl(backup, change, log));
+            return new LinuxKernel(options.DatapathType == "netdev", sysctl, log, services.GetRequiredService<BeforeSysctlChange>().Invoke);
         }
         catch (NetlinkException e)
         {
             throw new AgentException($"{e.Message}; the agent needs the capability NET_ADMIN", e);
         }
+    }
+
+    private static BeforeSysctlChange OpenSysctlBackup(IServiceProvider services)
+    {
+        var backup = new SysctlBackup(services.GetRequiredService<StateDirectory>().Path, services.GetRequiredService<NodeParameters>().BootId);
+        var log = services.GetLogger<LinuxKernel>();
+        return change => RecordSysctl(backup, change, log);
     }
 
     private static void RecordSysctl(SysctlBackup backup, SysctlChange change, ILogger log)

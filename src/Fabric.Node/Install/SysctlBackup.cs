@@ -11,12 +11,15 @@ namespace Fabric.Node.Install;
 /// <param name="bootId">The boot id of the running kernel.</param>
 public sealed class SysctlBackup(string stateDir, string bootId)
 {
+    private readonly Lock _lock = new();
+
     private string RecordPath => Path.Combine(stateDir, "sysctls.json");
 
     /// <summary>Records a change before it is made. The original value of this boot is kept, however often the agent sets the sysctl.</summary>
     /// <exception cref="IOException">The record can't be written.</exception>
     public void RecordOriginal(SysctlChange change)
     {
+        using var scope = _lock.EnterScope();
         var recorded = Read();
         var before = recorded.TryGetValue(change.Name, out var earlier) ? earlier.Before : change.Before;
         AtomicFile.Write(RecordPath, JsonSerializer.SerializeToUtf8Bytes(

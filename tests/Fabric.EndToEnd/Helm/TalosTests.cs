@@ -48,7 +48,8 @@ public sealed class TalosTests(TalosLab lab) : IClassFixture<TalosLab>
         Assert.Equal("containerd containerd-shim-runc-v2 runc", node.Shell("cd /usr/bin; echo *").Trim());
         var capabilities = manual.Shell("kubectl exec -n fabric-system daemonset/fabric-ovs -c ovs-vswitchd -- grep CapBnd /proc/1/status");
         Assert.Equal(0UL, Convert.ToUInt64(capabilities.Split('\t')[1].Trim(), 16) & ModuleAndBoot);
-        Assert.Contains("/etc/cri/containerd.toml", manual.Shell("kubectl logs -n fabric-system daemonset/fabric-node -c find-runtime"), StringComparison.Ordinal);
+        var found = manual.Shell("kubectl logs -n fabric-system daemonset/fabric-node -c find-runtime");
+        Assert.Contains("/etc/cri/containerd.toml", found, StringComparison.Ordinal);
     }
 
     private async Task MustCarryTrafficAsync(LabSandbox server, LabSandbox client)

@@ -26,6 +26,8 @@ internal sealed class LinuxMachineBench : MachineBench
         Machine.Ip("link", "add", Nic, "type", "veth", "peer", "name", "eth0", "netns", Beside.Name);
         SetUp(Machine, Nic, 1);
         SetUp(Beside, "eth0", 2);
+        // As on a node with IPv6 pods.
+        Machine.Run("sysctl", "-w", "net.ipv6.conf.all.forwarding=1");
         _entered = NetworkNamespace.Open(Machine.NetnsPath);
         // What is opened inside stays bound to that namespace.
         _probe = _entered.Run(() => new IcmpProbe(TimeProvider.System, new CallbackLogger(failed)));
@@ -50,6 +52,9 @@ internal sealed class LinuxMachineBench : MachineBench
         _agents.Add(addresses);
         return addresses;
     }
+
+    /// <summary>The device with the virtual IPs that an interface announces.</summary>
+    public string HoldingDeviceOf(string device) => $"fabvip{Machine.Ip("-oneline", "link", "show", device).Split(':')[0]}";
 
     /// <summary>Runs something on the machine.</summary>
     public T Run<T>(Func<T> work) => _entered.Run(work);

@@ -89,7 +89,7 @@ public sealed class LinuxMachineTests : MachineContract
         await HoldAsync(bench);
 
         Assert.Contains(First, bench.Machine.Ip("address", "show", "dev", "kube-ipvs0"), StringComparison.Ordinal);
-        Assert.DoesNotContain(First, bench.Machine.Ip("address", "show", "dev", LinuxMachineBench.Nic), StringComparison.Ordinal);
+        Assert.DoesNotContain("fabvip", bench.Machine.Ip("address", "show", "to", First), StringComparison.Ordinal);
         Assert.StartsWith($"local {First}", bench.Machine.Ip("route", "get", First), StringComparison.Ordinal);
     });
 
@@ -173,8 +173,8 @@ public sealed class LinuxMachineTests : MachineContract
 
         await HoldAsync(bench, "198.51.100.9", "203.0.113.9", "2001:db8:9::9");
 
-        Assert.Contains("198.51.100.9/32", bench.Machine.Ip("address", "show", "dev", "fabt-lan"), StringComparison.Ordinal);
-        var nic = bench.Machine.Ip("address", "show", "dev", LinuxMachineBench.Nic);
+        Assert.Contains("198.51.100.9/32", bench.Machine.Ip("address", "show", "dev", bench.HoldingDeviceOf("fabt-lan")), StringComparison.Ordinal);
+        var nic = bench.Machine.Ip("address", "show", "dev", bench.HoldingDeviceOf(LinuxMachineBench.Nic));
         Assert.All(["203.0.113.9/32", "2001:db8:9::9/128"], held => Assert.Contains(held, nic, StringComparison.Ordinal));
     });
 
@@ -251,11 +251,13 @@ public sealed class LinuxMachineTests : MachineContract
             return true;
         });
 
-        Assert.Equal([$"address {First} removed", $"address {FirstV6} removed", "nftables' table inet fabric-addresses removed"], said);
+        Assert.StartsWith("link fabvip", said[0], StringComparison.Ordinal);
+        Assert.Equal([$"proxy neighbor {FirstV6} removed", "nftables' table inet fabric-addresses removed", "nftables' table ip6 fabric-proxies removed"],
+            said.Skip(1));
         Assert.Empty(await bench.NewAddresses().ReadAsync(default));
     });
 
-    private static async Task RunAsync(Func<LinuxMachineBench, Task> test)
+    internal static async Task RunAsync(Func<LinuxMachineBench, Task> test)
     {
         Skip.If(LabRequirements.Missing is not null, LabRequirements.Missing ?? "");
         var reported = new ConcurrentQueue<string>();

@@ -35,7 +35,7 @@ public sealed class SeveralInterfacesTests
             [new(IpAddress.Parse("192.0.2.50"), new(["absent", "fabt-dead", Second, LinuxMachineBench.Nic], ["TCP/80"]))], s_long, default);
         await bench.NewAddresses().RenewAsync(s_long, default);
 
-        Assert.Contains("192.0.2.50/32", bench.Machine.Ip("address", "show", "dev", Second), StringComparison.Ordinal);
+        Assert.Contains("192.0.2.50/32", bench.Machine.Ip("address", "show", "dev", bench.HoldingDeviceOf(Second)), StringComparison.Ordinal);
         Assert.Contains("192.0.2.50 . ", bench.Machine.Run("nft", "list", "set", "inet", "fabric-addresses", "open4"), StringComparison.Ordinal);
     });
 

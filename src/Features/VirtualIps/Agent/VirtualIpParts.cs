@@ -71,7 +71,8 @@ internal static class VirtualIpParts
         try
         {
             return new LinuxVirtualIpDriver(services.GetRequiredService<NodeParameters>().Vteps, services.GetRequiredService<TimeProvider>(),
-                services.GetLogger<LinuxVirtualIpDriver>());
+                services.GetLogger<LinuxVirtualIpDriver>(), new Sysctl(services.GetRequiredService<NodeOptions>().SysctlDir),
+                services.GetRequiredService<BeforeSysctlChange>());
         }
         catch (SystemCallException e)
         {

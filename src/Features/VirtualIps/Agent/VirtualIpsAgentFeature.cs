@@ -3,6 +3,7 @@ using Fabric.Agent.Features;
 using Fabric.Agent.Options;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Pipeline;
+using Fabric.Linux.Route;
 using Fabric.Messages;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -32,8 +33,20 @@ public sealed class VirtualIpsAgentFeature : AgentFeature
 
     public override HostCleanup CleanupOf(RawOptions options) => new()
     {
-        Tables = ["inet fabric-addresses"],
-        RemoveRoutes = host =>
-            [.. host.ListAddresses().Where(ManagedAddress.IsVirtualIp).Where(host.DeleteAddress).Select(gone => $"address {gone.Address} removed")],
+        Tables = ["inet fabric-addresses", VirtualIpProxies.Table],
+        LinkGroups = [VirtualIpDevices.LinkGroup],
+        RemoveRoutes = RemoveAddresses,
     };
+
+    private static List<string> RemoveAddresses(RouteNetlink host)
+    {
+        var deleted = host.ListAddresses().Where(ManagedAddress.IsVirtualIp).Where(host.DeleteAddress);
+        var report = deleted.Select(gone => $"address {gone.Address} removed").ToList();
+        foreach (var proxy in VirtualIpProxies.List(host))
+        {
+            host.DeleteProxy(proxy);
+            report.Add($"proxy neighbor {proxy.Address} removed");
+        }
+        return report;
+    }
 }

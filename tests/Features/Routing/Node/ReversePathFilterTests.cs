@@ -16,7 +16,7 @@ public sealed class ReversePathFilterTests
     [SkippableTheory]
     [InlineData("10.244.{0}.0/24", "10.244.0.0/16", "192.0.2.", "198.51.100.")]
     [InlineData("fd00:244:0:{0}::/64", "fd00:244::/48", "2001:db8:2::", "2001:db8:5::")]
-    public Task A_source_passes_only_at_the_interfaces_of_its_best_route(string format, string cluster, string first, string second) => RunAsync(async (bench, dmz) =>
+    public Task A_source_passes_only_by_its_best_route(string format, string cluster, string first, string second) => RunAsync(async (bench, dmz) =>
     {
         Cidr Subnet(int number) => Cidr.Parse(format.Replace("{0}", $"{number}", StringComparison.Ordinal));
         bench.Machine.Run("sh", "-ec", $"""
@@ -53,7 +53,8 @@ public sealed class ReversePathFilterTests
         var (target, last) = (new IPEndPoint(IPAddress.Parse($"{network}1"), 9_000), IpAddress.Parse($"{network}2"));
         using var inbox = LabTraffic.Open(machine, target.AddressFamily, SocketType.Dgram);
         inbox.Bind(target);
-        sender.Run("sh", "-ec", string.Concat(sources.Select(source => $"ip address add {source} dev eth0 nodad\n")) + $"ping -c1 -W5 -I {last} {target.Address}");
+        sender.Run("sh", "-ec", string.Concat(sources.Select(source => $"ip address add {source} dev eth0 nodad\n")));
+        sender.Run("ping", "-c1", "-W5", "-I", $"{last}", $"{target.Address}");
         // Packets keep their order, and the sender's own address always passes.
         foreach (var source in sources.Append(last))
         {

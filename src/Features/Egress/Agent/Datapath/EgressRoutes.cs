@@ -5,7 +5,7 @@ using Fabric.Linux.Route;
 
 namespace Fabric.Egress.Agent;
 
-/// <summary>Routes packets with an egress IP through the interface that holds this IP, where that is not the interface of the default route.</summary>
+/// <summary>Routes packets with an egress IP through the interface that announces this IP, where that is not the interface of the default route.</summary>
 /// <remarks>
 /// The host routes a packet before it translates its source, so a rule selects it by its mark. The rule's table has copies of the interface's routes. A
 /// destination that none of them matches is left to the main table.
@@ -50,13 +50,14 @@ public static class EgressRoutes
 
     private static List<MarkRule> RulesFor(RouteNetlink host, IReadOnlyCollection<NodeEgress> egress)
     {
-        var links = host.ListAddresses().Where(ManagedAddress.IsVirtualIp).ToLookup(a => a.Address, a => a.LinkIndex);
+        var devices = host.ListAddresses().Where(ManagedAddress.IsVirtualIp).ToLookup(a => a.Address, a => a.LinkIndex);
         return
         [
             .. from family in egress.GroupBy(e => e.Address.AddressFamily)
                let defaultLink = host.ListRoutes(family.Key).Where(r => r.Destination.PrefixLength == 0).MinBy(r => r.Metric ?? 0)?.LinkIndex
                from egressIp in family
-               from link in links[egressIp.Address].Take(1)
+               from device in devices[egressIp.Address].Select(host.FindLink).OfType<Link>().Take(1)
+               let link = ManagedAddress.AnnouncingIndexOf(device)
                where link != defaultLink
                select new MarkRule(family.Key, Priority, egressIp.Mark, FirstTable + (uint)link) { Protocol = MarkRule.KernelProtocol },
         ];

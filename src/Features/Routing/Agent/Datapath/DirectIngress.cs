@@ -30,7 +30,8 @@ internal static class DirectIngress
     public static string Render(BridgeEvent.BridgeConfigured bridge, RouteNetlink host)
     {
         var text = new StringBuilder($"table {Table}\ndelete table {Table}\ntable {Table} {{\n");
-        text.Append(CultureInfo.InvariantCulture, $"    chain to_bridge {{\n        ether saddr set {RoutingMacs.Direct} fwd to \"{bridge.Gateway}\"\n    }}\n");
+        text.Append("    chain to_bridge {\n")
+            .Append(CultureInfo.InvariantCulture, $"        ether saddr set {RoutingMacs.Direct} fwd to \"{bridge.Gateway}\"\n    }}\n");
         text.Append("    chain reverse_path {\n");
         foreach (var rule in ReversePathFilter.RulesOf(host, [.. bridge.ClusterCidrs], "goto to_bridge"))
             text.Append(CultureInfo.InvariantCulture, $"        {rule}\n");

@@ -99,7 +99,7 @@ internal sealed class VirtualIpAnnouncements(RouteNetlink host, Lock addressLock
             foreach (var configured in host.ListAddresses().Where(a => ManagedAddress.IsVirtualIp(a) && isWanted(a.Address)))
             {
                 // A tunnel without a MAC address needs no announcement.
-                if (links.GetValueOrDefault(configured.LinkIndex) is { } link && link.Mac.GetAddressBytes().Length == 6)
+                if (VirtualIpInterfaces.AnnouncerOf(configured, links) is { } link && link.Mac.GetAddressBytes().Length == 6)
                     failure = TrySend(link, configured.Address) ?? failure;
             }
         }

@@ -44,6 +44,10 @@ internal sealed class VirtualIpInterfaces(IEnumerable<Link> links, IEnumerable<I
         return chosen is null ? null : LinkOf(chosen);
     }
 
+    /// <summary>The interface that announces a configured virtual IP; null if it is gone.</summary>
+    public static Link? AnnouncerOf(InterfaceAddress configured, IReadOnlyDictionary<int, Link> links) =>
+        links.GetValueOrDefault(configured.LinkIndex) is { } device ? links.GetValueOrDefault(ManagedAddress.AnnouncingIndexOf(device)) : null;
+
     private Link? LinkOf(InterfaceAddress address) => _links.GetValueOrDefault(address.LinkIndex);
 
     private bool IsNotLoopback(InterfaceAddress address) => LinkOf(address) is { } link && (link.Flags & LinkFlags.Loopback) == 0;
