@@ -10,7 +10,8 @@ scripts=$(dirname "$(realpath "${BASH_SOURCE[0]}")")
 # shellcheck source=scripts/debian.sh
 . "$scripts/debian.sh"
 
-packages=busybox-static,ca-certificates,dash,frr,iproute2,kmod,libnftables1,libpam-modules,libssl3t64,libstdc++6,nftables,openvswitch-switch,zlib1g
+packages=busybox-static,ca-certificates,dash,frr,iproute2,kmod,libip4tc2,libip6tc2,libnftables1,libpam-modules,libssl3t64,libstdc++6
+packages+=,nftables,openvswitch-switch,zlib1g
 
 if [ "${1:-}" = --list ]; then
   for package in "$2"/var/cache/apt/archives/*.deb; do

@@ -11,9 +11,9 @@ new_image fabric
 install_programs "$root"
 for program in fabric fabric-node fabric-history; do ln -s "../lib/fabric/$program" "$root/usr/bin/$program"; done
 
-# What the programs load by name (TLS, nftables), and what all are linked with. SQLite is in the programs.
+# What the programs load by name (TLS, nftables, iptables-legacy), and what all are linked with. SQLite is in the programs.
 libraries=/usr/lib/$triplet
-take "$libraries"/{libssl.so.3,libcrypto.so.3,libnftables.so.1}
+take "$libraries"/{libssl.so.3,libcrypto.so.3,libnftables.so.1,libip4tc.so.2,libip6tc.so.2}
 mapfile -t needed < <(libraries_of "$root"/usr/lib/fabric/fabric-{node,ui} "$runtime"/*.so "${taken[@]/#/$machine}")
 take "${needed[@]}"
 

@@ -61,6 +61,8 @@ root.Subcommands.Add(checks.CreateCheck());
 root.Subcommands.Add(checks.CreateDryRun());
 root.Subcommands.Add(FindRuntimeCommand.Create());
 root.Subcommands.Add(UninstallCommand.Create(TimeProvider.System));
+foreach (var command in AgentFeature.All.SelectMany(feature => feature.NewCommands(TimeProvider.System)))
+    root.Subcommands.Add(command);
 var commandLine = root.Parse(args);
 // The help is so long that it would hide the error.
 if (commandLine.Action is ParseErrorAction parseError)

@@ -28,6 +28,6 @@ public sealed partial class LabContainerd
 
     /// <summary>What is mounted on its host is not on this machine; the kernel leads there (proc_pid_root(5)).</summary>
     /// <remarks>The link /var/run would lead to this machine's /run.</remarks>
-    private string SeenFromHere(string path) =>
+    public string SeenFromHere(string path) =>
         _host is null ? path : $"/proc/{_process!.Id}/root{path.Replace("/var/run/", "/run/", StringComparison.Ordinal)}";
 }

@@ -1,4 +1,5 @@
 {{- if not .Values.uninstall.enabled }}
+{{- $removeCilium := get (include "fabric.options" . | fromYaml) "remove-cilium" | default "off" }}
 apiVersion: apps/v1
 kind: DaemonSet
 metadata:
@@ -52,6 +53,36 @@ spec:
             - {name: default-cni-bin, mountPath: /opt/cni/bin, readOnly: true}
             - {name: default-cni-conf, mountPath: /etc/cni/net.d, readOnly: true}
             - {name: tmp, mountPath: /tmp}
+        {{- if ne $removeCilium "off" }}
+        # Holds the agent back until Cilium is gone, and then removes its leftovers (docs/guides/cilium.md).
+        - name: remove-cilium
+          image: {{ include "fabric.image" .Values.image }}
+          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          args: [remove-cilium, --wait, --bpf-dir=/host/bpf, --run-dir=/host/run{{ if eq $removeCilium "force" }}, --force{{ end }}]
+          env:
+            - {name: FABRIC_CONFIG, value: /etc/fabric/fabric.yaml}
+            - name: FABRIC_NODE_NAME
+              valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities:
+              drop: [ALL]
+              # Links, routes and nft rules; the tables of iptables-legacy; the files of Cilium's group.
+              add: [NET_ADMIN, NET_RAW, DAC_OVERRIDE]
+            readOnlyRootFilesystem: true
+            seccompProfile: {type: RuntimeDefault}
+            seLinuxOptions: {type: spc_t}
+          volumeMounts:
+            - {name: config, mountPath: /etc/fabric, readOnly: true}
+            - {name: cni-conf, mountPath: /etc/cni/net.d}
+            # After a reboot, Cilium may mount it while this container waits.
+            - {name: host-bpf, mountPath: /host/bpf, mountPropagation: HostToContainer}
+            - {name: host-run, mountPath: /host/run}
+            - {name: tmp, mountPath: /tmp}
+            {{- if .Values.apiServer.host }}
+            - {name: api-server, mountPath: /etc/fabric-api-server, readOnly: true}
+            {{- end }}
+        {{- end }}
       containers:
         - name: fabric-node
           image: {{ include "fabric.image" .Values.image }}
@@ -177,6 +208,12 @@ spec:
           hostPath: {path: /etc/cni/net.d, type: DirectoryOrCreate}
         - name: host
           hostPath: {path: /}
+        {{- if ne $removeCilium "off" }}
+        - name: host-bpf
+          hostPath: {path: /sys/fs/bpf, type: Directory}
+        - name: host-run
+          hostPath: {path: /run, type: Directory}
+        {{- end }}
         # .NET's own diagnostic socket and extracted libraries.
         - name: tmp
           emptyDir: {}

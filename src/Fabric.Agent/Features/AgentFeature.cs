@@ -1,3 +1,4 @@
+using System.CommandLine;
 using Fabric.Agent.Options;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Pipeline;
@@ -50,6 +51,12 @@ public abstract class AgentFeature : IOptionSource
     }
 
     public virtual HostRequirements RequirementsOf(NodeOptions options) => HostRequirements.None;
+
+    /// <summary>Its steps of <c>fabric check</c> on a node. They change nothing.</summary>
+    public virtual IEnumerable<CheckResult> CheckHost(NodeOptions options, HostInspection host) => [];
+
+    /// <summary>Its subcommands of <c>fabric-node</c>.</summary>
+    public virtual IEnumerable<Command> NewCommands(TimeProvider time) => [];
 
     /// <param name="options">Only those with <see cref="OptionSpec.IsForUninstall"/> may be read.</param>
     public virtual HostCleanup CleanupOf(RawOptions options) => new();

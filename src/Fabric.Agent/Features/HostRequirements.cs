@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Fabric.Agent.Options;
+using Fabric.Linux.Route;
 using Fabric.Messages;
 
 namespace Fabric.Agent.Features;
@@ -18,6 +19,12 @@ public sealed record HostRequirements
     /// <summary>The name prefixes of other programs' network devices, such as <c>cni0</c>, that may have routes into the pod CIDRs.</summary>
     public ImmutableArray<string> PodDevices { get; init; } = [];
 
+    /// <summary>Whether another program's route into the pod CIDRs is removed before the agent starts.</summary>
+    public Func<Route, Link, bool> RemovesRoute { get; init; } = (_, _) => false;
+
+    /// <summary>Whether the CNI configuration at a path is removed before the agent starts.</summary>
+    public Func<string, bool> RemovesConfiguration { get; init; } = _ => false;
+
     /// <summary>The requirements of all features together.</summary>
     public static HostRequirements Of(NodeOptions options)
     {
@@ -27,6 +34,8 @@ public sealed record HostRequirements
             KernelModules = [.. all.SelectMany(feature => feature.KernelModules)],
             UdpPorts = [.. all.SelectMany(feature => feature.UdpPorts)],
             PodDevices = [.. all.SelectMany(feature => feature.PodDevices)],
+            RemovesRoute = (route, link) => all.Any(feature => feature.RemovesRoute(route, link)),
+            RemovesConfiguration = path => all.Any(feature => feature.RemovesConfiguration(path)),
         };
     }
 }

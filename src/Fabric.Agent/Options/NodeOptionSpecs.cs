@@ -66,6 +66,7 @@ public static class NodeOptionSpecs
         new("quarantine", "TIME", "How long a released pod CIDR, network block or virtual IP stays unused.", "10m"),
         new("bfd", "on|off", "Monitor the path to each node with BFD.", "off"),
         new("sflow", "ADDR:PORT[,…]", "Collectors that get sFlow samples of the bridge's packets.", ""),
+        new("route-conflicts", "unready|warn", "Whether a node is not ready while other programs' routes cut its pods off, or only warns.", "unready"),
         new("drift", "repair|report", "Whether to repair foreign changes to the bridge's flows, or only to report them.", "repair"),
         new("audit-interval", "TIME", "How often the agent compares the bridge's flows with those it programmed.", "30s"),
         new("log-level", "LEVEL", "The lowest level to log: trace, debug, information, warning, error or critical.", "information"),

@@ -57,6 +57,9 @@ public sealed record NodeOptions
     /// <summary>The key of the taint to remove; null removes none.</summary>
     public required string? StartupTaint { get; init; }
 
+    /// <summary>Whether the node is not ready while other programs' routes cut its pods off.</summary>
+    public bool RouteConflictsBlock { get; init; } = true;
+
     /// <summary>The clients whose Service connections the node's flows translate. A feature that replaces kube-proxy sets it.</summary>
     public ServiceScope Services { get; init; }
 

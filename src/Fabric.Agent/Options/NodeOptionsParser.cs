@@ -60,6 +60,7 @@ public sealed class NodeOptionsParser(RawOptions raw, ICollection<string> errors
             Quarantine = _values.Duration("quarantine", TimeSpan.Zero, TimeSpan.FromDays(1)),
             UsesBfd = _values.IsOn("bfd"),
             SFlowTargets = SFlowTargets(),
+            RouteConflictsBlock = _values.OneOf("route-conflicts", "unready", "warn") == "unready",
             RepairsDrift = _values.OneOf("drift", "repair", "report") == "repair",
             AuditInterval = _values.Duration("audit-interval", TimeSpan.FromSeconds(1), TimeSpan.FromHours(1)),
             LogLevel = Level(),

@@ -34,7 +34,7 @@ internal sealed class AgentChecks(Kubectl kubectl, KubectlReader api)
     /// <param name="checksOptions">Whether to check the running agents' options. An upgrade may be about to correct them.</param>
     public async Task<List<CheckResult>> RunAsync(IReadOnlyCollection<ClusterNode> allNodes, bool checksOptions, CancellationToken cancellationToken)
     {
-        ClusterNode[] nodes = [.. allNodes.Where(node => node is { AgentPod: not null, IsKubeletUnresponsive: false })];
+        ClusterNode[] nodes = [.. allNodes.Where(node => node is { AgentPod: not null, AgentWaitsFor: null, IsKubeletUnresponsive: false })];
         if (await WaitAsync(nodes, cancellationToken) is not { } reported)
             return nodes.Length == 0 ? [] : [CheckResult.Skip(Name, "the API server does not serve NodeNetworks")];
         var errors = new ConcurrentDictionary<string, string>();
@@ -56,6 +56,11 @@ internal sealed class AgentChecks(Kubectl kubectl, KubectlReader api)
             where node is { AgentPod: null, IsKubeletUnresponsive: false } && ConditionOf(reported.GetValueOrDefault(node.Name), "Ready")?.Status == "True"
             select CheckResult.Warn(Name, "the node has no agent pod, so its NodeNetwork is out of date",
                 $"kubectl describe -n {AgentPods.Namespace} daemonset/fabric-node") with { Node = node.Name });
+        results.AddRange(
+            from node in allNodes
+            where node.AgentWaitsFor is not null
+            select CheckResult.Warn(Name, $"the agent waits for the step {node.AgentWaitsFor}",
+                $"kubectl logs -n {AgentPods.Namespace} {node.AgentPod} -c {node.AgentWaitsFor}") with { Node = node.Name });
         results.AddRange(
             from node in nodes
             let accepted = ConditionOf(reported.GetValueOrDefault(node.Name), "OptionsAccepted")

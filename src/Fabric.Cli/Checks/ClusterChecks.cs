@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Fabric.CommandLine;
+using Fabric.CommandLine.Checks;
 using Fabric.CommandLine.Output;
 using Fabric.CommandLine.Sources;
 using Fabric.Kubernetes;
@@ -13,20 +14,14 @@ internal sealed class ClusterChecks(Kubectl kubectl, KubectlReader api)
     /// <summary>The placeholder for an option whose automatic detection failed.</summary>
     public const string Undetected = "?";
 
-    private static readonly string[] s_otherPlugins =
-    [
-        "antrea-agent", "aws-node", "calico-node", "canal", "cilium", "kindnet", "kube-flannel-ds", "kube-flannel", "kube-router", "ovnkube-node", "weave-net",
-    ];
-
-    private static readonly string[] s_otherPolicyGroups = [".crd.projectcalico.org", ".cilium.io", ".crd.antrea.io"];
-
     /// <returns>The installation with its detected options, and the results.</returns>
     public async Task<(Installation, List<CheckResult>)> RunAsync(
         Installation installation, ImmutableArray<ClusterNode> nodes, CancellationToken cancellationToken)
     {
         var versions = VersionChecks.RunAsync(api, nodes, usesHelm: installation.UsesHelm, cancellationToken);
-        var (detecting, others) = (new ClusterCidrDetector(api).DetectAsync(cancellationToken), CheckInstalledObjectsAsync(installation, cancellationToken));
-        await Task.WhenAll(versions, detecting, others);
+        var detecting = new ClusterCidrDetector(api).DetectAsync(cancellationToken);
+        var listing = kubectl.ReadAsync(["get", "daemonsets,customresourcedefinitions", "-A", "-o", "name"], cancellationToken);
+        await Task.WhenAll(versions, detecting, listing);
         var (results, detected) = (await versions, await detecting);
         foreach (var name in ClusterCidrDetector.Options)
         {
@@ -52,7 +47,7 @@ internal sealed class ClusterChecks(Kubectl kubectl, KubectlReader api)
                 "start the node, or delete its Node object") with { Node = node.Name }));
         results.AddRange(installation.OutdatedPods.Select(pods => CheckResult.Warn("outdated-pods",
             $"{pods.Value} pods of the DaemonSet {pods.Key} are not updated yet", "delete them one at a time (docs/install/helm.md#upgrade)")));
-        return (installation, [.. results, .. await others]);
+        return (installation, [.. results, .. await CheckInstalledObjectsAsync(installation, nodes, await listing, cancellationToken)]);
     }
 
     private static string RemedyFor(string option) => $"set options.{option} to {ClusterCidrDetector.HintFor(option)}";
@@ -79,23 +74,16 @@ internal sealed class ClusterChecks(Kubectl kubectl, KubectlReader api)
             : [CheckResult.Fail("custom-resources", $"CustomResourceDefinitions are missing: {missing}", "run helm upgrade, or apply Fabric's manifest again")];
     }
 
-    private async Task<CheckResult[]> CheckInstalledObjectsAsync(Installation installation, CancellationToken cancellationToken)
+    private async Task<List<CheckResult>> CheckInstalledObjectsAsync(
+        Installation installation, ImmutableArray<ClusterNode> nodes, string listing, CancellationToken cancellationToken)
     {
-        var names = (await kubectl.ReadAsync(["get", "daemonsets,customresourcedefinitions", "-A", "-o", "name"], cancellationToken)).Split('\n')
-            .Select(Path.GetFileName).ToList();
-        return [.. installation.IsInstalled ? CheckDefinitions(installation.Options, names) : [], .. await CheckOtherPluginsAsync(names, cancellationToken)];
-    }
-
-    private async Task<CheckResult[]> CheckOtherPluginsAsync(List<string?> names, CancellationToken cancellationToken)
-    {
-        const string Name = "other-plugins";
-        List<CheckResult> results = [.. names.Intersect(s_otherPlugins).Select(name =>
-            CheckResult.Warn(Name, $"the DaemonSet {name} belongs to another network plugin", "remove it, or follow docs/guides/migration.md"))];
-        foreach (var kind in names.Where(name => name!.Contains("networkpolicies.", StringComparison.Ordinal) && s_otherPolicyGroups.Any(name.EndsWith)))
-        {
-            if ((await kubectl.ReadAsync(["get", kind!, "-A", "-o", "name"], cancellationToken)).Count('\n') is > 0 and var count)
-                results.Add(CheckResult.Warn(Name, $"Fabric does not enforce the {count} {kind}", "rewrite them as NetworkPolicies or ClusterNetworkPolicies"));
-        }
-        return results.Count > 0 ? [.. results] : [CheckResult.Pass(Name, "no known DaemonSet or policy of another plugin")];
+        var names = listing.Split('\n', StringSplitOptions.RemoveEmptyEntries)
+            .ToLookup(line => line.StartsWith("daemonset", StringComparison.Ordinal), line => Path.GetFileName(line));
+        var cluster = new CheckedCluster(kubectl, installation.Options, installation.ApiServer is not null, [.. nodes.Select(node => node.Object)],
+            [.. names[true]], [.. names[false]]);
+        List<CheckResult> results = [.. installation.IsInstalled ? CheckDefinitions(installation.Options, cluster.Definitions) : []];
+        foreach (var check in InstalledFeatures.Of<IClusterCheck>())
+            results.AddRange(await check.RunAsync(cluster, cancellationToken));
+        return results;
     }
 }

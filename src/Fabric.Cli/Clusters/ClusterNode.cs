@@ -9,6 +9,9 @@ namespace Fabric.Cli;
 /// <param name="AgentPod">The name of its agent's pod; null if it has none.</param>
 internal sealed record ClusterNode(NodeObject Object, string? AgentPod)
 {
+    /// <summary>The running init container for which its agent waits; null if there is none.</summary>
+    public string? AgentWaitsFor { get; private init; }
+
     public string Name => Object.Metadata.Name!;
 
     public ImmutableArray<IpAddress> Addresses => (Object with
@@ -30,8 +33,13 @@ internal sealed record ClusterNode(NodeObject Object, string? AgentPod)
         var nodes = api.ListAsync(NodeObject.Resource, new ObjectQuery(LabelSelector: "kubernetes.io/os!=windows"), 0, null, null, cancellationToken);
         var pods = api.ListAsync(PodObject.Resource, new ObjectQuery(AgentPods.Namespace, AgentPods.Selector), 0, null, null, cancellationToken);
         await Task.WhenAll(nodes, pods);
-        var agents = (await pods).Items.ToLookup(pod => pod.Spec?.NodeName, pod => pod.Metadata.Name);
-        ImmutableArray<ClusterNode> all = [.. (await nodes).Items.Select(node => new ClusterNode(node, agents[node.Metadata.Name].FirstOrDefault()))];
+        var agents = (await pods).Items.ToLookup(pod => pod.Spec?.NodeName);
+        ImmutableArray<ClusterNode> all =
+        [
+            .. from node in (await nodes).Items
+               let agent = agents[node.Metadata.Name].FirstOrDefault()
+               select new ClusterNode(node, agent?.Metadata.Name) { AgentWaitsFor = WaitingStepOf(agent) },
+        ];
         if (names.Except(all.Select(node => node.Name)).FirstOrDefault() is { } unknown)
             throw new CommandException(ExitCode.Usage, $"--nodes: the cluster has no Linux node {unknown}; see kubectl get nodes");
         return names.Count == 0 ? all : [.. all.Where(node => names.Contains(node.Name))];
@@ -39,4 +47,8 @@ internal sealed record ClusterNode(NodeObject Object, string? AgentPod)
 
     /// <summary>kubectl's arguments to run a command in the agent's container.</summary>
     public string[] AgentExecArgs(params string[] command) => ["exec", "-n", AgentPods.Namespace, AgentPod!, "-c", "fabric-node", "--", .. command];
+
+    /// <summary>The first init container ends at once. Only the optional ones after it wait for the operator.</summary>
+    private static string? WaitingStepOf(PodObject? agent) =>
+        (agent?.Status?.InitContainerStatuses ?? []).Skip(1).FirstOrDefault(status => status.State is { Waiting: null, Terminated: null })?.Name;
 }

@@ -13,11 +13,11 @@ internal static class PodSpecs
         {"runAsNonRoot": true, "runAsUser": 65534, "runAsGroup": 65534, "capabilities": {"drop": ["ALL"]}}
         """);
 
-    /// <summary>A pod on the host network that can read the node's files and its nftables rules, and connect to Open vSwitch.</summary>
+    /// <summary>A pod on the host network that can read the node's files and its firewall rules, and connect to Open vSwitch.</summary>
     public static JsonObject HostNetwork(Installation installation, string node)
     {
         var spec = Spec(installation, node, """
-            {"capabilities": {"drop": ["ALL"], "add": ["NET_ADMIN", "DAC_OVERRIDE"]}, "seLinuxOptions": {"type": "spc_t"}}
+            {"capabilities": {"drop": ["ALL"], "add": ["NET_ADMIN", "NET_RAW", "DAC_OVERRIDE"]}, "seLinuxOptions": {"type": "spc_t"}}
             """);
         spec["hostNetwork"] = true;
         spec["dnsPolicy"] = "Default";

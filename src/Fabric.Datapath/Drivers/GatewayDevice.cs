@@ -75,7 +75,10 @@ public sealed class GatewayDevice(RouteNetlink host, Sysctl sysctl, HostConnecti
             host.DeleteRoute(stale);
             changes.Add($"{request.Interface}: route to {stale.Destination} removed");
         }
-        return new GatewayResult(changes.ToImmutable(), [.. plan.ForeignRoutes.Select(Format)]);
+        return new GatewayResult(changes.ToImmutable(), [.. plan.ForeignRoutes.Select(Format)])
+        {
+            Conflicts = new RouteConflictScan(host, request, link).Run(),
+        };
     }
 
     private void SyncAddresses(GatewayRequest request, GatewayPlan plan, Link link, ImmutableArray<string>.Builder changes)
@@ -157,8 +160,7 @@ public sealed class GatewayDevice(RouteNetlink host, Sysctl sysctl, HostConnecti
         }
     }
 
-    private string Format(Route route) => (route.Kind == RouteKind.Unicast ? "" : $"{route.Kind.ToString().ToLowerInvariant()} ") + route.Destination
-        + (route.Gateway is null ? "" : $" via {route.Gateway}") + (route.LinkIndex != 0 && host.FindLink(route.LinkIndex) is { } link ? $" dev {link.Name}" : "");
+    private string Format(Route route) => route.Format(route.LinkIndex == 0 ? null : host.FindLink(route.LinkIndex));
 
     private void WriteRuleset(GatewayRequest request, GatewayPlan plan, ImmutableArray<string>.Builder changes)
     {

@@ -40,7 +40,7 @@ internal sealed record GatewayPlan(
             [.. GatewayLayout.Routes(podCidrs, destinations).Where(r => addresses.Any(a => a.Value == r.Source))], foreign, subnets);
     }
 
-    public static Cidr DestinationOf(Route route) => new(IpAddress.From(route.Destination.BaseAddress), route.Destination.PrefixLength);
+    public static Cidr DestinationOf(Route route) => route.Destination.ToCidr();
 
     /// <summary>Whether a route is within a cluster CIDR. A wider route counts only if it is connected, and its source address is in one.</summary>
     private static bool Overlaps(ImmutableArray<Cidr> clusterCidrs, Route route) =>

@@ -7,4 +7,7 @@ namespace Fabric.Datapath.Drivers;
 /// <param name="ForeignRoutes">
 /// Other programs' routes into the cluster CIDRs, in <c>ip route</c> format. They are kept, and take precedence over Fabric's.
 /// </param>
-public sealed record GatewayResult(ImmutableArray<string> Changes, ImmutableArray<string> ForeignRoutes);
+public sealed record GatewayResult(ImmutableArray<string> Changes, ImmutableArray<string> ForeignRoutes)
+{
+    public RouteConflicts Conflicts { get; init; } = RouteConflicts.None;
+}

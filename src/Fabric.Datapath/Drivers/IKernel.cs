@@ -162,6 +162,9 @@ public sealed record GatewayRequest(
     /// <summary>The Service CIDRs. An address in them never counts as one of the node's own.</summary>
     public ImmutableArray<Cidr> ServiceCidrs { get; init; } = [];
 
+    /// <summary>The tunnels to the other nodes of the pod network.</summary>
+    public IEnumerable<TunnelEvent.TunnelOpened> Peers { get; init; } = [];
+
     /// <summary>The addresses of the API servers and the cluster store.</summary>
     public ImmutableArray<IpAddress> ControlPlane { get; init; } = [];
 

@@ -44,6 +44,11 @@ public sealed class GatewayReconciler(IKernel kernel, NodeProjection projection,
     /// <summary>A warning about foreign routes into the cluster CIDRs; null if there are none.</summary>
     public string? ForeignRoutesWarning { get; private set; }
 
+    /// <summary>Null before the first pass.</summary>
+    public RouteConflicts? Conflicts { get; private set; }
+
+    public event Action? ConflictsChanged;
+
     /// <inheritdoc cref="GatewayRequest.ControlPlane"/>
     public ImmutableArray<IpAddress> ControlPlane
     {
@@ -161,6 +166,7 @@ public sealed class GatewayReconciler(IKernel kernel, NodeProjection projection,
             foreach (var change in result.Changes)
                 log.LogInformation("configured the host's network: {Change}", change);
             ReportForeignRoutes(result.ForeignRoutes);
+            ReportConflicts(result.Conflicts);
             Fault = null;
             return null;
         }
@@ -185,6 +191,17 @@ public sealed class GatewayReconciler(IKernel kernel, NodeProjection projection,
         else if (warning is null && ForeignRoutesWarning is not null)
             log.LogInformation("no foreign route covers pod addresses any more");
         ForeignRoutesWarning = warning;
+    }
+
+    private void ReportConflicts(RouteConflicts conflicts)
+    {
+        var before = Conflicts;
+        Conflicts = conflicts;
+        if (before is not null && before.All.SequenceEqual(conflicts.All))
+            return;
+        foreach (var conflict in conflicts.All.Except(before?.All ?? []).Take(MaxListedRoutes))
+            log.LogWarning("{Effect}, because of {Reason}; {Remedy}", conflict.Effect, conflict.Culprit, conflict.Remedy);
+        ConflictsChanged?.Invoke();
     }
 
     /// <summary>The host ports of all pods that are attached or being attached.</summary>
@@ -220,6 +237,7 @@ public sealed class GatewayReconciler(IKernel kernel, NodeProjection projection,
         HostPorts = HostPorts(),
         ServiceCidrs = bridge.ServiceCidrs ?? [],
         ControlPlane = ControlPlane,
+        Peers = projection.State.Tunnels.Values,
         Features = FeatureSetups(),
     };
 

@@ -14,7 +14,7 @@ internal static class RouteMessage
 
     private const ushort Destination = 1, SourceOfPacket = 2, OutLink = 4, Gateway = 5, Priority = 6, PreferredSource = 7, Metrics = 8;
     private const ushort CacheInfo = 12, TableNumber = 15, IpProtocol = 27, DestinationPort = 29, MetricMtu = 2;
-    private const uint OnLinkFlag = 4, ClonedFlag = 0x200, FibMatchFlag = 0x2000;
+    private const uint OnLinkFlag = 4, ClonedFlag = 0x200, LookupTableFlag = 0x1000, FibMatchFlag = 0x2000;
 
     /// <summary>Writes a route to make, or with <paramref name="deleting"/> the pattern of one to delete.</summary>
     public static void Write(NetlinkWriter writer, Route route, bool deleting)
@@ -73,7 +73,8 @@ internal static class RouteMessage
             Family = AddressMessage.FamilyOf(destination),
             DestinationLength = bits,
             SourceLength = source is null ? (byte)0 : bits,
-            Flags = fibMatch ? FibMatchFlag : 0,
+            // Without the second flag, IPv4 reports every match as one of the main table.
+            Flags = fibMatch ? FibMatchFlag | (bits == 32 ? LookupTableFlag : 0) : 0,
         });
         writer.Address(Destination, destination);
         if (source is not null)

@@ -13,7 +13,7 @@ namespace Fabric.Node.Agent;
 /// <remarks>Readiness does not depend on the cluster store or on other nodes: a node that has a pod CIDR attaches pods without them.</remarks>
 public sealed class AgentReadiness(
     NodeProjection projection, Reconciler reconciler, GatewayReconciler gateway, MembershipStatus membership, StoreConnectivity store, JournalHealth journal,
-    NodeParameters node, OwnNode? nodeObject = null)
+    NodeParameters node, RouteConflictGate routes, OwnNode? nodeObject = null)
 {
     /// <summary>Whether recovery has finished.</summary>
     public bool HasRecovered { get; set; }
@@ -49,7 +49,7 @@ public sealed class AgentReadiness(
             return NotAvailable(refusal.ToString());
         if (gateway.Fault is { } gatewayFault)
             return NotAvailable($"the gateway device: {gatewayFault}");
-        return PoolFault(state) ?? Readiness.Ready;
+        return routes.Check() ?? PoolFault(state) ?? Readiness.Ready;
     }
 
     /// <inheritdoc cref="BasicReadiness"/>

@@ -74,7 +74,7 @@ internal static class ControlPlane
             s.GetRequiredService<HostNetworkWatch>().Changed += underlay.Wake;
             return underlay;
         })
-        .AddSingleton<NodeView>()
+        .AddSingleton<RouteConflictGate>().AddSingleton<NodeView>()
         // Values that change while the agent runs.
         .AddSingleton<Func<NodeState>>(s =>
         {

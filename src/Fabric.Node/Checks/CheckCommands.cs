@@ -33,7 +33,8 @@ public sealed class CheckCommands(string version, TimeProvider time)
         {
             if (ReadOptions(parsed, out _) is not { } options)
                 return 2;
-            var host = HostOf(parsed);
+            var (host, mounts) = (HostOf(parsed), File.ReadAllText("/proc/self/mountinfo"));
+            var inspection = new HostInspection(host.Resolve, CniConfigurationCheck.FindConfDir(host, mounts));
             var network = new NetworkChecks(options, parsed.GetValue(nodeAddresses) ?? [], parsed.GetValue(peers) ?? []);
             var report = new NodeReport(
             [
@@ -42,7 +43,8 @@ public sealed class CheckCommands(string version, TimeProvider time)
                 await OvsCheck.RunAsync(options, host, parsed.GetValue(installsOvs), time, cancellationToken),
                 .. network.Run(),
                 FirewallCheck.Run(),
-                .. CniConfigurationCheck.Run(options, host, File.ReadAllText("/proc/self/mountinfo")),
+                .. CniConfigurationCheck.Run(options, host, mounts),
+                .. AgentFeature.All.SelectMany(feature => feature.CheckHost(options, inspection)),
             ], network.Underlay) { NeighborTables = network.NeighborTables() };
             TextOutput.Stdout.WriteLine(JsonSerializer.Serialize(report, CheckJson.Default.NodeReport));
             return report.Results.Any(r => r.Status == CheckStatus.Failed) ? 1 : 0;

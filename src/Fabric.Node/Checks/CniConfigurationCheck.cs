@@ -1,3 +1,4 @@
+using Fabric.Agent.Features;
 using Fabric.Agent.Options;
 using Fabric.Messages;
 using Fabric.Node.Install;
@@ -23,6 +24,20 @@ internal static class CniConfigurationCheck
         }
     }
 
+    /// <summary>The runtime's configuration directory as a path in this process; null if it does not exist or can't be determined.</summary>
+    public static string? FindConfDir(HostFileSystem host, string mounts)
+    {
+        try
+        {
+            return host.Resolve(RuntimeDirectories.Find(host, mounts).ConfDir);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // Run reports it.
+            return null;
+        }
+    }
+
     private static CheckResult CheckPlugins(HostFileSystem host, RuntimeDirectories runtime)
     {
         const string Check = "cni-plugins", Loopback = RuntimeDirectories.Loopback;
@@ -36,7 +51,9 @@ internal static class CniConfigurationCheck
     private static CheckResult CheckConfiguration(NodeOptions options, HostFileSystem host, RuntimeDirectories runtime)
     {
         var confName = options.Installation?.ConfName ?? NodeOptionSpecs.Get("install-cni-conf-name").Default!;
-        if (host.Resolve(runtime.ConfDir) is { } directory && CniConfigPrecedence.FindFault(Path.Combine(directory, confName), runtime.Network) is { } reason)
+        var isRemoved = HostRequirements.Of(options).RemovesConfiguration;
+        if (host.Resolve(runtime.ConfDir) is { } directory
+            && CniConfigPrecedence.FindFault(Path.Combine(directory, confName), runtime.Network, isRemoved) is { } reason)
             return CheckResult.Fail(Name, $"in {runtime.ConfDir}, {reason}", null);
         string[] otherFiles =
             [.. host.ListFiles(runtime.ConfDir, "*")

@@ -69,14 +69,15 @@ internal sealed class NetworkChecks(NodeOptions options, IpAddress[] nodeAddress
         if (configured.FirstOrDefault(u => addresses.Any(u.Cidr.Contains)) is ({ } option, var overlapping))
             return CheckResult.Fail(Name, $"{option} {overlapping} contains the node's own address", "use a CIDR outside the nodes' network");
         using var netlink = RouteNetlink.Open();
-        var links = netlink.ListLinks().Where(link => !CarriesPods(link)).ToDictionary(link => link.Index, link => link.Name);
+        var links = netlink.ListLinks().Where(link => !CarriesPods(link)).ToDictionary(link => link.Index);
+        var isRemoved = HostRequirements.Of(options).RemovesRoute;
         string[] conflicts =
         [
             .. from entry in configured
                from route in netlink.ListRoutes(entry.Cidr.Network.NetFamily)
-               let destination = new Cidr(IpAddress.From(route.Destination.BaseAddress), route.Destination.PrefixLength)
-               where links.ContainsKey(route.LinkIndex) && entry.Cidr.Contains(destination)
-               select $"{destination} dev {links[route.LinkIndex]} is inside {entry.Option} {entry.Cidr}",
+               let destination = route.Destination.ToCidr()
+               where links.ContainsKey(route.LinkIndex) && entry.Cidr.Contains(destination) && !isRemoved(route, links[route.LinkIndex])
+               select $"{destination} dev {links[route.LinkIndex].Name} is inside {entry.Option} {entry.Cidr}",
         ];
         return conflicts.Length == 0 ? CheckResult.Pass(Name, "no route of the node conflicts with the pod or Service CIDRs")
             : CheckResult.Warn(Name, $"the route {conflicts[0]}{(conflicts.Length > 1 ? $", and so are {conflicts.Length - 1} more" : "")}",

@@ -22,8 +22,9 @@ public static class CniConfigPrecedence
     /// <summary>Why pods do not get the network of Fabric's configuration; null if they do.</summary>
     /// <param name="fabricPath">The path of Fabric's configuration.</param>
     /// <param name="defaultNetwork">The network name that the runtime is configured to use; empty if it uses the first file.</param>
+    /// <param name="isIgnored">Selects the paths of files that will be gone.</param>
     /// <exception cref="IOException">A file can't be read.</exception>
-    public static string? FindFault(string fabricPath, string defaultNetwork)
+    public static string? FindFault(string fabricPath, string defaultNetwork, Func<string, bool>? isIgnored = null)
     {
         if (defaultNetwork.Length > 0)
         {
@@ -31,7 +32,7 @@ public static class CniConfigPrecedence
                 : $"pods don't get Fabric's network: CRI-O's cni_default_network is \"{defaultNetwork}\"; remove it, or set it to \"{Conflist.Network}\"";
         }
         var name = Path.GetFileName(fabricPath);
-        var files = Directory.GetFiles(Path.GetDirectoryName(fabricPath)!).Where(IsConfiguration)
+        var files = Directory.GetFiles(Path.GetDirectoryName(fabricPath)!).Where(f => IsConfiguration(f) && isIgnored?.Invoke(f) != true)
             .ToDictionary(f => Path.GetFileName(f), StringComparer.Ordinal);
         var first = files.Keys.Order(StringComparer.Ordinal).FirstOrDefault(name);
         if (string.CompareOrdinal(first, name) >= 0)

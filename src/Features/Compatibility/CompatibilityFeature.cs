@@ -7,5 +7,5 @@ public static class CompatibilityFeature
 {
     public static IContribution[] ForJournals() => [new OvsCniHistory()];
 
-    public static IContribution[] ForCommandLine() => ForJournals();
+    public static IContribution[] ForCommandLine() => [.. ForJournals(), new OtherPluginsCheck()];
 }

@@ -15,6 +15,9 @@ public sealed record EvidenceState(ImmutableSortedDictionary<string, ServiceReco
     /// <summary>The ongoing lag, or null.</summary>
     public LagRecord? Lag { get; init; }
 
+    /// <summary>The ongoing conflicts, or null.</summary>
+    public RouteConflictRecord? RouteConflicts { get; init; }
+
     public static EvidenceState Empty { get; } = new(EmptyMap<ServiceRecord>(), EmptyMap<SliceRecord>(), EmptyMap<NodeFault>(), false);
 
     (string Name, JsonTypeInfo Type)? IStateSlice.SnapshotProperty => null;
@@ -29,6 +32,7 @@ public sealed record EvidenceState(ImmutableSortedDictionary<string, ServiceReco
     {
         Pods = (e.Pods ?? []).Aggregate(Pods, (pods, pod) => pod.IsGone ? pods.Remove(pod.Key) : pods.SetItem(pod.Key, pod)),
         Lag = e.Lags is [.., var last] ? (last.To is null ? last : null) : Lag,
+        RouteConflicts = e.RouteConflicts is { Ranges.IsEmpty: true } ? null : e.RouteConflicts ?? RouteConflicts,
     };
 
     /// <summary>The event that builds this state from the empty state.</summary>
@@ -36,6 +40,7 @@ public sealed record EvidenceState(ImmutableSortedDictionary<string, ServiceReco
     {
         Pods = Pods.IsEmpty ? null : [.. Pods.Values],
         Lags = Lag is null ? null : [Lag],
+        RouteConflicts = RouteConflicts,
     };
 
     private static ImmutableSortedDictionary<string, T> EmptyMap<T>() => ImmutableSortedDictionary.Create<string, T>(StringComparer.Ordinal);

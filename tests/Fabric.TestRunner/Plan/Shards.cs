@@ -25,6 +25,7 @@ internal static class Shards
         ("install", 15, Needs.Images, ["Helm/Helm", "OvsInPod"]),
         ("talos", 10, Needs.Images, ["Helm/Talos"]),
         ("migration", 15, Needs.Images, ["*/FlannelMigration", "Kubelet"]),
+        ("cilium-migration", 15, Needs.Images, ["*/CiliumMigration"]),
         ("guides", 20, Needs.Images, ["GuideExample", "Routing/RoutingGuide", "Services/KubeletService", "Egress/KubeletEgress", "WhatIf/KubeletWhatIf"]),
         ("ip-pools-guide", 10, Needs.Images, ["IpPools/KubeletPool"]),
         ("ip-pools", 10, Needs.None, ["IpPools/*"]),

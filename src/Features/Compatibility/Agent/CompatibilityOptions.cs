@@ -10,6 +10,9 @@ namespace Fabric.Compatibility.Agent;
 /// <param name="HasFlannelPeers">Whether to reach the nodes that run flannel.</param>
 public sealed record CompatibilityOptions(BridgeResources? BridgeResources, bool HasVSwitchPeers, bool HasFlannelPeers)
 {
+    /// <summary>Whether the agent starts only after <c>fabric-node remove-cilium</c> has cleaned the node.</summary>
+    public bool RemovesCilium { get; init; }
+
     public static OptionSpec[] Specs =>
     [
         new("bridge-marker", "on|off", "Publish each Open vSwitch bridge as a resource of the Node, like ovs-cni's marker.", "off")
@@ -18,11 +21,16 @@ public sealed record CompatibilityOptions(BridgeResources? BridgeResources, bool
         new("bridge-marker-capacity", "N", "The number of pod interfaces that each of those resources offers.", "1000"),
         new("k-vswitch-peers", "on|off", "Connect to the nodes that still run k-vswitch, using their VSwitchConfig objects.", "off"),
         new("flannel-peers", "on|off", "Connect to the nodes that still run flannel's VXLAN backend, using their Node annotations.", "off"),
+        new("remove-cilium", "off|on|force", "Start only once Cilium is gone. The chart removes its leftovers first, and with force disconnects its pods.",
+            "off"),
     ];
 
     internal static NodeOptions Read(NodeOptions options, OptionValues values)
     {
-        var parsed = new CompatibilityOptions(ReadBridgeResources(values), values.IsOn("k-vswitch-peers"), values.IsOn("flannel-peers"));
+        var parsed = new CompatibilityOptions(ReadBridgeResources(values), values.IsOn("k-vswitch-peers"), values.IsOn("flannel-peers"))
+        {
+            RemovesCilium = values.OneOf("remove-cilium", "off", "on", "force") != "off",
+        };
         return options.With(parsed) with { HasForeignPeers = parsed.HasVSwitchPeers || parsed.HasFlannelPeers, NeedsTunnelChecksums = parsed.HasFlannelPeers };
     }
 

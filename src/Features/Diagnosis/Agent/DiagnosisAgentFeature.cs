@@ -29,6 +29,7 @@ public sealed class DiagnosisAgentFeature : AgentFeature
             .AddPart(s => s.Create<PathMonitor>(new PathProbe(s.GetRequiredService<EchoProbes>().ProbeAsync, s.GetRequiredService<TimeProvider>())))
             .AddSingleton<ITrafficListener>(s => s.GetRequiredService<PathMonitor>())
             .AddPart(s => new LagMonitor(s.GetRequiredService<WorkQueues>(), s.GetRequiredService<EvidenceRecorder>().Add))
+            .AddPart<RouteConflictMonitor>()
             .AddPart<RouteScanner>().AddSingleton<ITrafficListener>(s => s.GetRequiredService<RouteScanner>())
             .AddPart<ListenerScanner>().AddSingleton<ITrafficListener>(s => s.GetRequiredService<ListenerScanner>());
         if (options.Kubernetes is null)

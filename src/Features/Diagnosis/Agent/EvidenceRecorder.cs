@@ -30,6 +30,7 @@ internal sealed class EvidenceRecorder(Func<CancellationToken, Task<FeatureJourn
     private readonly List<RouteScan> _routes = [];
     private readonly List<LagRecord> _lags = [];
     private FeatureJournalWriter? _journal;
+    private RouteConflictRecord? _conflicts;
     private string? _error;
     private bool _isDirty;
 
@@ -68,6 +69,14 @@ internal sealed class EvidenceRecorder(Func<CancellationToken, Task<FeatureJourn
         if (fault is not null && _faults.Count < MaxPending)
             _faults.Add(_activeFaults[key] = fault);
         ScheduleWrite();
+    }
+
+    /// <summary>Sets the current conflicts. They are written if they differ from the recorded ones, which may be an earlier agent's.</summary>
+    public void Set(RouteConflictRecord conflicts)
+    {
+        _conflicts = conflicts;
+        if (_journal is not null || !conflicts.Ranges.IsEmpty)
+            ScheduleWrite();
     }
 
     public void ScheduleWrite()
@@ -129,6 +138,8 @@ internal sealed class EvidenceRecorder(Func<CancellationToken, Task<FeatureJourn
             _routes.RemoveRange(0, written.Routes?.Length ?? 0);
             _lags.RemoveRange(0, written.Lags?.Length ?? 0);
         }
+        if (_conflicts is { } conflicts && !conflicts.Ranges.SequenceEqual(recorded.RouteConflicts?.Ranges ?? []))
+            yield return EvidenceRecorded.Empty with { RouteConflicts = conflicts };
         foreach (var change in (PodChanges?.Invoke(recorded) ?? []).Concat(ServiceChanges?.Invoke(recorded) ?? []))
             yield return change;
     }

@@ -38,6 +38,7 @@ internal static class Investigation
             pods.Refine(route);
             errors.Refine(route);
             UnsentFindings.AddTo(route, errors, source.EndTime);
+            new RouteConflictFindings(evidence).Refine(route);
             await new OutsideFindings(source, evidence, errors).RefineAsync(route);
             new RuledOut(evidence, pods).AddTo(route);
             lags.AddTo(route);

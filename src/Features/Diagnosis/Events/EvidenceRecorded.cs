@@ -24,12 +24,17 @@ public sealed record EvidenceRecorded(
     /// <summary>The lag that began, grew or ended.</summary>
     public ImmutableArray<LagRecord>? Lags { get; init; }
 
+    /// <summary>Null if they are unchanged.</summary>
+    public RouteConflictRecord? RouteConflicts { get; init; }
+
     public static EvidenceRecorded Empty { get; } = new([], [], [], [], [], [], []);
 
     public string Describe() => this switch
     {
         { Faults: [var fault, ..] } => $"{(fault.To is null ? "began" : "ended")}: {fault.Detail}",
         { Lags: [.., var lag] } => $"the node {(lag.To is null ? "lags" : "has caught up")} with changes of {DiagnosisText.List(lag.Kinds)}",
+        { RouteConflicts.Ranges: [var range, ..] } => $"{range.Culprit} diverts the packets of {range.Addresses}",
+        { RouteConflicts: not null } => "no route diverts the packets of pods any more",
         { Changes: [var change, ..] } => $"{change}",
         { Scans: [var scan, ..] } => $"the listening ports of {scan.Pod} were read",
         { Routes: [var route, ..] } => $"the route to {route.Target} was read",

@@ -51,6 +51,9 @@ public sealed record NodeEvidence(ImmutableArray<ConnectionEnd> Pods, [property:
 
     public ImmutableArray<LagRecord> Lags { get => field.IsDefault ? [] : field; init; }
 
+    /// <summary>Oldest first.</summary>
+    public ImmutableArray<RouteConflictRecord> RouteConflicts { get => field.IsDefault ? [] : field; init; }
+
     /// <summary>The latest record of the pod NAMESPACE/NAME; null if there is none.</summary>
     public RecordedPod? FindPod(string? key) => LabeledPods.Where(pod => $"{pod.Namespace}/{pod.Name}" == key).MaxBy(pod => pod.Last);
 }

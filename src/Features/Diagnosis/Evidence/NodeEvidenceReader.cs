@@ -60,6 +60,8 @@ internal static class NodeEvidenceReader
         {
             PodStates = [.. PodStateReader.Read(excerpt)], Errors = [.. events.SelectMany(e => e.Errors ?? [])],
             Routes = [.. events.SelectMany(e => e.Routes ?? [])], Lags = [.. ReadLags(excerpt, query)],
+            RouteConflicts =
+                [.. events.Select(e => e.RouteConflicts).Prepend(((EvidenceState)excerpt.InitialState).RouteConflicts).OfType<RouteConflictRecord>()],
         };
     }
 

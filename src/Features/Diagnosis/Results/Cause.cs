@@ -99,4 +99,8 @@ public enum Cause
     /// <summary>The client dials another address than the destination's, and fails there.</summary>
     [JsonStringEnumMemberName("otherAddress")]
     OtherAddress,
+
+    /// <summary>Another program's route or routing rule on a node diverts the pod's packets.</summary>
+    [JsonStringEnumMemberName("routeConflict")]
+    RouteConflict,
 }

@@ -66,6 +66,7 @@ internal sealed class TeamEvidence(TeamScope team, TeamPeers contacts)
             FilterChanges(node.Changes), [.. scans], node.Gaps)
         {
             PodStates = [.. node.PodStates.Where(pod => pod.Namespace == team.Namespace && pod.At >= team.Since)], Lags = node.Lags,
+            RouteConflicts = node.RouteConflicts,
             Errors = [.. node.Errors.Where(error => error.First >= team.Since
                 && (IsOfTeamPod(error.Address, error.Last) || error is { Address: null, Kind: NetworkErrorKind.NoSockets }))],
         };

@@ -27,6 +27,30 @@ public sealed class NodeIncidentTests(IncidentLab lab, ITestOutputHelper output)
     });
 
     [SkippableFact]
+    public Task A_route_that_Cilium_has_left_takes_the_replies() => PlayAsync(Ipv6Behind.KubeProxy, async (scene, why) =>
+    {
+        CallExternal(scene);
+        scene.HasBystander = false;
+        await why.WorksAsync();
+        var podCidr = (await scene.Near.StateAsync()).PodCidrs.Single(cidr => cidr.IsV6 == scene.IsV6);
+        new LabCilium(scene.Near.Namespace).AddDevices();
+        try
+        {
+            scene.Near.Namespace.Ip("route", "add", $"{podCidr}", "dev", "cilium_host");
+            var culprit = $"Cilium's route {podCidr} dev cilium_host";
+            await why.FailsAsync("fails", "routeConflict", culprit, "options.remove-cilium=on");
+            var readiness = (await NodeAdmin.StatusAsync(scene.Near)).Readiness;
+            Assert.False(readiness.Ready);
+            Assert.Contains(readiness.Reasons, reason => reason.Contains($"{culprit}; uninstall Cilium", StringComparison.Ordinal));
+        }
+        finally
+        {
+            scene.Near.Namespace.Run("sh", "-ec", "ip link delete cilium_host; ip link delete cilium_vxlan");
+            await scene.Near.WaitUntilReadyAsync();
+        }
+    }, isExclusive: true);
+
+    [SkippableFact]
     public Task An_external_firewall_rejects_the_egress_IP() => PlayAsync(Ipv6Behind.Fabric, async (scene, why) =>
     {
         CallExternal(scene);

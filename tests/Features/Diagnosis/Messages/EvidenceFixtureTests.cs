@@ -62,6 +62,19 @@ public sealed class EvidenceFixtureTests
         Assert.Equal(decoded.Lags!.Value[1].Period, snapshot.Lag?.Period);
     }
 
+    [Fact]
+    public void Route_conflicts_are_stored_and_a_snapshot_keeps_them_until_they_end()
+    {
+        const string Fixture = "evidence-recorded-1-route-conflicts";
+        var decoded = Decode(Fixture);
+
+        var snapshot = (EvidenceState)EvidenceJournal.Instance.Read(EvidenceJournal.Instance.ToSnapshot(EvidenceState.Empty.Apply(decoded), 1));
+
+        Assert.True(JsonNode.DeepEquals(JsonNode.Parse(Stored(Fixture)), JsonNode.Parse(s_catalog.Encode(decoded))));
+        Assert.Equal(Assert.Single(decoded.RouteConflicts!.Ranges), Assert.Single(snapshot.RouteConflicts!.Ranges));
+        Assert.Null(snapshot.Apply(decoded with { RouteConflicts = decoded.RouteConflicts with { Ranges = [] } }).RouteConflicts);
+    }
+
     private static EvidenceRecorded Decode(string fixture = FirstFixture)
     {
         Assert.True(s_catalog.TryDecode(Assert.Single(s_catalog.Manifests), Stored(fixture), out var decoded));
