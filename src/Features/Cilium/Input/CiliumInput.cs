@@ -7,6 +7,8 @@ internal sealed class CiliumInput(IEnumerable<SourceObject> objects, CiliumConfi
     private readonly ILookup<string, SourceObject> _byKind =
         objects.OrderBy(o => o.Namespace, StringComparer.Ordinal).ThenBy(o => o.Name, StringComparer.Ordinal).ToLookup(o => o.Kind);
 
+    private ILookup<(string, string?, string), SourceObject> ByName => field ??= All.ToLookup(o => (o.Kind, o.Namespace, o.Name));
+
     public CiliumConfig Config => config;
 
     public bool IsCluster => isCluster;
@@ -16,5 +18,5 @@ internal sealed class CiliumInput(IEnumerable<SourceObject> objects, CiliumConfi
     /// <summary>The objects of one of <see cref="SourceKinds"/>, sorted by namespace and name.</summary>
     public IReadOnlyList<SourceObject> this[string kind] => [.. _byKind[kind]];
 
-    public SourceObject? Find(string kind, string? ns, string name) => _byKind[kind].FirstOrDefault(o => o.Namespace == ns && o.Name == name);
+    public SourceObject? Find(string kind, string? ns, string name) => ByName[(kind, ns, name)].FirstOrDefault();
 }

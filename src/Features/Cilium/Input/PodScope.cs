@@ -5,8 +5,6 @@ namespace Fabric.Cilium;
 /// <summary>The pods that an egress gateway policy or a pod pool selects, without the labels that only Cilium gives to pods.</summary>
 internal sealed record PodScope(ObjectSelector Namespaces, ObjectSelector Pods)
 {
-    private const string NamespaceLabel = "io.kubernetes.pod.namespace", NamespaceLabelPrefix = "io.cilium.k8s.namespace.labels.";
-
     /// <param name="parent">It has the fields namespaceSelector and podSelector.</param>
     public static PodScope Read(SourceField parent)
     {
@@ -15,10 +13,10 @@ internal sealed record PodScope(ObjectSelector Namespaces, ObjectSelector Pods)
         foreach (var requirement in (parent["podSelector"].Selector() ?? Selectors.All).Requirements())
         {
             var key = requirement.Key!.Split(':') is ["k8s" or "any", var unprefixed] ? unprefixed : requirement.Key;
-            if (key == NamespaceLabel)
+            if (key == PodSelection.NamespaceKey)
                 namespaces.Add(requirement with { Key = Selectors.NamespaceName });
-            else if (key.StartsWith(NamespaceLabelPrefix, StringComparison.Ordinal))
-                namespaces.Add(requirement with { Key = key[NamespaceLabelPrefix.Length..] });
+            else if (key.StartsWith(PodSelection.NamespaceLabelPrefix, StringComparison.Ordinal))
+                namespaces.Add(requirement with { Key = key[PodSelection.NamespaceLabelPrefix.Length..] });
             else if (key == "io.kubernetes.pod.name" || key.StartsWith("io.cilium.k8s.", StringComparison.Ordinal)
                 || key.Contains(':', StringComparison.Ordinal))
                 throw parent["podSelector"].Refuse($"Only Cilium gives pods the label {key}.", "Give the pods a label of your own, and select that.");

@@ -12,6 +12,8 @@ internal sealed class ConversionOutput
 
     private readonly List<ConvertedObject> _objects = [];
     private readonly List<Note> _notes = [];
+    private readonly HashSet<(string Kind, string? Namespace, string Name)> _names = [];
+    private readonly HashSet<Note> _distinctNotes = [];
 
     /// <summary>Values for Fabric's chart.</summary>
     public JsonObject Values { get; } = [];
@@ -27,7 +29,7 @@ internal sealed class ConversionOutput
     {
         var wanted = name ?? source.Name;
         var unique = Enumerable.Range(1, _objects.Count + 1).Select(number => number == 1 ? wanted : $"{wanted}-{number}")
-            .First(candidate => !_objects.Exists(o => o.Kind == kind && o.Namespace == source.Namespace && o.Name == candidate));
+            .First(candidate => _names.Add((kind, source.Namespace, candidate)));
         var json = new JsonObject
         {
             ["apiVersion"] = apiVersion, ["kind"] = kind, ["metadata"] = new JsonObject { ["name"] = unique, ["namespace"] = source.Namespace },
@@ -42,7 +44,7 @@ internal sealed class ConversionOutput
     public void Note(NoteKind kind, SourceObject? source, string? field, string reason, string? remedy = null)
     {
         var note = new Note(kind, source, field, reason, remedy);
-        if (!_notes.Contains(note))
+        if (_distinctNotes.Add(note))
             _notes.Add(note);
     }
 

@@ -8,7 +8,7 @@ namespace Fabric.Cilium;
 
 /// <summary>Finds the plain NetworkPolicies that mean something else under Fabric, and writes versions that keep Cilium's meaning.</summary>
 /// <remarks>A rewritten NetworkPolicy means the same under both, so that it can be applied before the move, and stay after the way back.</remarks>
-internal sealed class NetworkPolicyReview(SourceObject policy, ClusterAddresses cluster, CiliumInput input, ConversionOutput output)
+internal sealed class NetworkPolicyReview(SourceObject policy, ClusterRanges cluster, CiliumInput input, ConversionOutput output)
 {
     private const string LastApplied = "kubectl.kubernetes.io/last-applied-configuration";
 
@@ -18,7 +18,7 @@ internal sealed class NetworkPolicyReview(SourceObject policy, ClusterAddresses 
 
     public static void Convert(CiliumInput input, ConversionOutput output)
     {
-        var cluster = new ClusterAddresses(input);
+        var cluster = new ClusterRanges(input);
         foreach (var policy in input[SourceKinds.NetworkPolicy])
             new NetworkPolicyReview(policy, cluster, input, output).Review();
     }
@@ -116,8 +116,10 @@ internal sealed class NetworkPolicyReview(SourceObject policy, ClusterAddresses 
     {
         var spec = (subject with { Namespaces = null }).ToJson(null);
         var converted = WithPeers(PeerOf);
-        spec["isolate"] = converted["policyTypes"]!.DeepClone();
-        foreach (var direction in Direction.Both.Where(direction => subject.Loss is null && spec["isolate"]!.AsArray().Any(t => $"{t}" == direction.Type)))
+        var types = converted["policyTypes"] as JsonArray ?? [];
+        Direction[] isolated = [.. Direction.Both.Where(direction => types.Any(type => $"{type}" == direction.Type))];
+        spec["isolate"] = Texts(isolated.Select(direction => direction.Type));
+        foreach (var direction in subject.Loss is null ? isolated : [])
             spec[direction.Rules] = converted[direction.Rules]?.DeepClone();
         output.Add(policy, TrafficPolicy, spec);
         output.Note(NoteKind.ChangedMeaning, policy, null, "It selects by a label that only Cilium's identities have. A TrafficPolicy has that meaning.",

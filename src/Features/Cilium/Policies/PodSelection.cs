@@ -9,10 +9,9 @@ namespace Fabric.Cilium;
 /// <param name="ServiceAccounts">Null for any.</param>
 internal sealed partial record PodSelection(ImmutableArray<Requirement> Pods, ImmutableArray<Requirement>? Namespaces, ImmutableArray<string>? ServiceAccounts)
 {
-    public const string NamespaceKey = "io.kubernetes.pod.namespace", NamespaceNameLabel = "kubernetes.io/metadata.name";
+    public const string NamespaceKey = "io.kubernetes.pod.namespace", NamespaceLabelPrefix = "io.cilium.k8s.namespace.labels.";
 
-    private const string NamespaceLabelPrefix = "io.cilium.k8s.namespace.labels.", ServiceAccountKey = "io.cilium.k8s.policy.serviceaccount",
-        ClusterKey = "io.cilium.k8s.policy.cluster";
+    private const string ServiceAccountKey = "io.cilium.k8s.policy.serviceaccount", ClusterKey = "io.cilium.k8s.policy.cluster";
 
     /// <summary>Why it matches no pod under Cilium; null if it may match some.</summary>
     public string? NoMatch { get; private init; }
@@ -30,7 +29,7 @@ internal sealed partial record PodSelection(ImmutableArray<Requirement> Pods, Im
     /// <param name="ns">The policy's namespace, which need not be named; null if it has none, or that is not known.</param>
     public JsonObject ToJson(string? ns)
     {
-        var isOwnNamespace = Namespaces is [{ Key: NamespaceNameLabel, Operator: Requirement.In, Values: [var only] }] && only == ns;
+        var isOwnNamespace = Namespaces is [{ Key: Selectors.NamespaceName, Operator: Requirement.In, Values: [var only] }] && only == ns;
         var namespaces = isOwnNamespace ? null : Namespaces;
         return new JsonObject
         {
@@ -56,7 +55,7 @@ internal sealed partial record PodSelection(ImmutableArray<Requirement> Pods, Im
         return key switch
         {
             NamespaceKey when requirement.Operator == Requirement.Exists => WithNamespaces(),
-            NamespaceKey => WithNamespaces(requirement with { Key = NamespaceNameLabel }),
+            NamespaceKey => WithNamespaces(requirement with { Key = Selectors.NamespaceName }),
             ServiceAccountKey => WithServiceAccount(requirement) with { NeedsIdentity = true },
             ClusterKey => WithCluster(requirement, config) with { NeedsIdentity = true },
             _ when OmittedLabel().IsMatch(key) => WithMissingLabel(requirement, $"Cilium ignores the pod label {key}."),

@@ -106,7 +106,7 @@ internal sealed class PolicyConversion(SourceObject policy, CiliumInput input, C
         if (!IsClusterwide && subject.Namespaces is { IsEmpty: false } conditions)
         {
             var ns = policy.Namespace is null ? null : input.Find(SourceKinds.Namespace, null, policy.Namespace);
-            if (ns is null && conditions.Any(label => label.Key != PodSelection.NamespaceNameLabel))
+            if (ns is null && conditions.Any(label => label.Key != Selectors.NamespaceName))
                 loss = "It selects by the labels of its namespace, which the input does not have.";
             else if (policy.Namespace is not null && !conditions.All(label => label.Matches(LabelOf(ns, label.Key))))
                 noMatch = "Its own namespace does not match.";
@@ -123,7 +123,7 @@ internal sealed class PolicyConversion(SourceObject policy, CiliumInput input, C
         }
         return subject with { Namespaces = IsClusterwide && subject.Namespaces is { IsEmpty: false } ? subject.Namespaces : null, Loss = loss };
 
-        string? LabelOf(SourceObject? ns, string key) => key == PodSelection.NamespaceNameLabel ? policy.Namespace : ns?.Labels.GetValueOrDefault(key);
+        string? LabelOf(SourceObject? ns, string key) => key == Selectors.NamespaceName ? policy.Namespace : ns?.Labels.GetValueOrDefault(key);
     }
 
     private void Convert(JsonElement spec, string path, PodSelection subject)

@@ -22,18 +22,8 @@ internal sealed record Requirement(string Key, string Operator, ImmutableArray<s
     ];
 
     /// <summary>A label selector, with matchLabels wherever they suffice.</summary>
-    public static JsonObject Write(IEnumerable<Requirement> requirements)
-    {
-        var (labels, expressions) = (new JsonObject(), new JsonArray());
-        foreach (var (key, @operator, values) in requirements)
-        {
-            if (@operator == In && values is [var only] && labels.TryAdd(key, only))
-                continue;
-            var expression = new JsonObject { ["key"] = key, ["operator"] = @operator, ["values"] = values.IsEmpty ? null : PolicyJson.Texts(values) };
-            expressions.Add((JsonNode)expression);
-        }
-        return new JsonObject { ["matchLabels"] = labels.Count == 0 ? null : labels, ["matchExpressions"] = expressions.Count == 0 ? null : expressions };
-    }
+    public static JsonObject Write(IEnumerable<Requirement> requirements) =>
+        Selectors.Of(requirements.Select(each => new ObjectSelectorExpression(each.Key, each.Operator, each.Values))).ToJson() ?? [];
 
     /// <param name="value">Null if the label is missing.</param>
     public bool Matches(string? value) => Operator switch

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Fabric.Kubernetes;
 
 namespace Fabric.WhatIf.Agent;
 

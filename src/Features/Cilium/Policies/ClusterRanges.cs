@@ -4,21 +4,20 @@ using Fabric.Messages;
 namespace Fabric.Cilium;
 
 /// <summary>The addresses of the cluster's pods and nodes, as far as the input has them.</summary>
-internal sealed class ClusterAddresses
+internal sealed class ClusterRanges
 {
     private static readonly Cidr[] s_private = [.. new[] { "10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "fc00::/7" }.Select(text => Cidr.Parse(text))];
 
-    public ClusterAddresses(CiliumInput input)
+    public ClusterRanges(CiliumInput input)
     {
         var (config, nodes) = (input.Config, input[SourceKinds.Node]);
         var pods = config["ipam"] == "kubernetes" ? nodes.SelectMany(node => node.Spec.ItemsAt("podCIDRs")).Select(cidr => $"{cidr}")
             : [.. config.List("cluster-pool-ipv4-cidr"), .. config.IsOn("enable-ipv6") ? config.List("cluster-pool-ipv6-cidr") : []];
         var pools = input[SourceKinds.PodPool].SelectMany(pool => pool.Spec.ItemsAt("ipv4", "cidrs").Concat(pool.Spec.ItemsAt("ipv6", "cidrs")));
-        var own = config.List("policy-cidr-match-mode").Contains("nodes") ? []
-            : nodes.SelectMany(node => node.Json.ItemsAt("status", "addresses")).Select(entry => entry.TextAt("address") ?? "");
+        var ofNodes = config.List("policy-cidr-match-mode").Contains("nodes") ? [] : UsedAddresses.OfNodes(input);
         var podRanges = Parse(pods.Concat(pools.Select(cidr => $"{cidr}")));
         IsKnown = nodes.Count > 0 && podRanges.Length > 0;
-        Ranges = IsKnown ? [.. podRanges.Union(Parse(own)).Order()] : s_private;
+        Ranges = IsKnown ? [.. podRanges.Union(ofNodes.Select(address => new Cidr(address, address.Width))).Order()] : s_private;
     }
 
     public bool IsKnown { get; }
