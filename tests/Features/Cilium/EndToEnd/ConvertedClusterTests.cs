@@ -45,6 +45,7 @@ public sealed class ConvertedClusterTests(DualStackAddressLab lab) : IClassFixtu
         """;
 
     [SkippableFact]
+    [Trait("Shard", "native")]
     public Task Services_keep_their_addresses_in_both_families() => lab.TestAsync(async () =>
     {
         Skip.If(LabKubernetes.Missing is not null, LabKubernetes.Missing);

@@ -1,7 +1,6 @@
 using System.Text.Json;
 using Fabric.CommandLine.Sources;
 using Fabric.Kubernetes;
-using Fabric.Policy;
 using Fabric.Policy.Tests;
 
 namespace Fabric.Cilium.Tests;

@@ -4,7 +4,7 @@ using static Fabric.Cli.Tests.Converted;
 namespace Fabric.Cli.Tests;
 
 [Trait("Feature", "cilium")]
-public sealed class BgpConversionTests
+public sealed class CiliumBgpConversionTests
 {
     private const string Router = "{name: Top of rack, peerAddress: 192.0.2.254, peerASN: 64512, peerConfigRef: {name: tor}}";
 
