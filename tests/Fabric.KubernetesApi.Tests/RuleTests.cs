@@ -23,6 +23,7 @@ public sealed class RuleTests
     [InlineData("self.yes ? self.a < self.b : self.a > self.b")]
     [InlineData("self.list == oldSelf.list && self.b < oldSelf.b")]
     [InlineData("self.none == 1 || self.yes")]
+    [InlineData("self.a + 1 == 2")]
     public void A_rule_that_is_kept(string rule) => Assert.Null(new Rule(rule, "broken").Broken(Self, Old));
 
     [Theory]
@@ -39,7 +40,7 @@ public sealed class RuleTests
     [Theory]
     [InlineData("self.a ==")]
     [InlineData("(self.a == 1")]
-    [InlineData("self.a + 1 == 2")]
+    [InlineData("self.a * 2 == 2")]
     [InlineData("self.list.map(x, x)")]
     [InlineData("self.a == 1 1")]
     public void A_rule_beyond_this_part_of_CEL_is_refused(string rule) =>

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace Fabric.VirtualIps;
 
-/// <summary>The annotations by which a Service chooses its LoadBalancer IP. Existing Helm charts set those of other load balancers, so these work too.</summary>
+/// <summary>The annotations by which a Service chooses its LoadBalancer IP. Helm charts set those of other load balancers, so these work too.</summary>
 /// <remarks>Each list is in order of precedence.</remarks>
 public static class ServiceAnnotations
 {

@@ -169,12 +169,16 @@ public sealed class ChartTests
                 .Where(page => page.Contains("$ helm ", StringComparison.Ordinal)).ToList();
             foreach (var (name, content) in pages.SelectMany(Manual.FilesOf))
                 File.WriteAllText(Path.Combine(folder.FullName, name), content);
+            Directory.CreateSymbolicLink(Path.Combine(folder.FullName, "charts"), Path.GetDirectoryName(HelmTool.Chart)!);
+            // The guide on Cilium has the converter write this file. CiliumMigrationTests installs the real one.
+            File.WriteAllText(Path.Combine(folder.CreateSubdirectory("converted").FullName, "values.yaml"), "");
             var commands = pages.SelectMany(Manual.CommandsOf).Where(command => command.Split(' ') is ["helm", "install" or "upgrade" or "rollback", ..]).ToList();
             Assert.DoesNotContain(commands,
                 command => !command.StartsWith("helm install", StringComparison.Ordinal) && command.Contains("--wait", StringComparison.Ordinal));
             Assert.All(commands.Where(command => command.Contains("charts/fabric", StringComparison.Ordinal)), command => LabCommand.Run("bash", "-ec",
                 $"cd {folder.FullName}; API_HOST=192.0.2.1 API_PORT=6443; {HelmTool.Folder}/helm template fabric {HelmTool.Chart} "
-                + command.Split("charts/fabric")[1].Replace("--reset-then-", "--", StringComparison.Ordinal).Replace("--reuse-values", "", StringComparison.Ordinal)));
+                + command.Split("charts/fabric", 2)[1].Replace("--reset-then-", "--", StringComparison.Ordinal)
+                    .Replace("--reuse-values", "", StringComparison.Ordinal)));
         }
         finally
         {

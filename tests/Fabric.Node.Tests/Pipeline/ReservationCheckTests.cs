@@ -25,8 +25,8 @@ public sealed class ReservationCheckTests
     [InlineData(PipelineTable.Forward, 0, "0 in table 110 (core)")]
     [InlineData(PipelineTable.Forward, 150, "150 in table 110 (core)")]
     [InlineData(PipelineTable.Forward, 155, "155 in table 110 (Routing)")]
-    [InlineData(PipelineTable.EgressPolicy, 1, "1..65000 in table 90 (Policy)")]
-    [InlineData(PipelineTable.EgressPolicy, 65_000, "1..65000 in table 90 (Policy)")]
+    [InlineData(PipelineTable.EgressPolicy, 1, "1..65530 in table 90 (Policy)")]
+    [InlineData(PipelineTable.EgressPolicy, 65_530, "1..65530 in table 90 (Policy)")]
     public void A_priority_has_one_owner_in_a_table(PipelineTable table, ushort priority, string taken) =>
         AssertRefused(_new.Priorities(table, priority), $"priority {priority} in table {(byte)table} (New) collides with priority {taken}");
 
@@ -102,7 +102,7 @@ public sealed class ReservationCheckTests
     [Fact]
     public void Numbers_next_to_reserved_ones_are_accepted() => AssertAccepted(_new
         .CookieKinds((FlowKind)14)
-        .Priorities(PipelineTable.EgressPolicy, 65_001)
+        .Priorities(PipelineTable.EgressPolicy, 65_531)
         .Bits(OxmField.Registers[3][16, 31])
         .Range(NumberKind.PacketMark, 0xfab1_1000, 0xfab1_3fff));
 

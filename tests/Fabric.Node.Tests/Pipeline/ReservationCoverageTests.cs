@@ -30,7 +30,7 @@ public sealed class ReservationCoverageTests
         Assert.All(constants, constant =>
         {
             var group = constant.Field.DeclaringType!.Name;
-            var table = group == "Rules" ? nameof(PipelineTable.EgressAdmin) : group;
+            var table = group == "Rules" ? nameof(PipelineTable.EgressPolicy) : group;
             Assert.Contains(Covering(NumberKind.Priority, constant.Value), r => r.Owner == constant.Owner && TableNames.Of(r.Table!.Value) == table);
         });
     }

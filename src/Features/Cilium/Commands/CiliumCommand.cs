@@ -15,6 +15,12 @@ internal sealed class CiliumCommand(CommonOptions common, Kubectl kubectl)
 
     private readonly Option<string[]> _variables = new("--var") { Description = "The value of a Flux variable in the files", HelpName = "NAME=VALUE" };
 
+    private readonly Option<string?> _ingressPods = new("--ingress-pods")
+    {
+        Description = "The pods that replace Cilium's Ingress and Gateway proxy in policies. Without labels: all pods of the namespace",
+        HelpName = "NAMESPACE/KEY=VALUE",
+    };
+
     private readonly Option<string?> _folder = new("--output-dir")
     {
         Description = "Write DIR/values.yaml and DIR/objects/, and print only the report. Default: print the objects", HelpName = "DIR",
@@ -25,7 +31,7 @@ internal sealed class CiliumCommand(CommonOptions common, Kubectl kubectl)
     public Command Create()
     {
         var command = new Command("cilium", "Converts Cilium's configuration, pools, BGP, egress gateways and policies, and changes nothing in the cluster. "
-            + "Exit code 1: the report names something that is missing, left out, narrowed or to do.") { _files, _variables, _folder, _values };
+            + "Exit code 1: the report names something that is missing, left out, narrowed or to do.") { _files, _variables, _ingressPods, _folder, _values };
         command.SetAction(RunAsync);
         return command;
     }
@@ -35,8 +41,10 @@ internal sealed class CiliumCommand(CommonOptions common, Kubectl kubectl)
         var (folder, printsValues, isVerbose) = (parsed.GetValue(_folder), parsed.GetValue(_values), parsed.GetValue(common.Verbose));
         if (folder is "" || folder is not null && printsValues)
             throw new CommandException(ExitCode.Usage, "--output-dir needs a folder, and gets the values too: leave out --values");
+        var ingressPods = parsed.GetValue(_ingressPods) is { } selector ? ParsePods(selector) : null;
         var output = new ConversionOutput();
         var input = await ReadAsync(parsed, output, cancellationToken);
+        input.IngressPods = ingressPods;
         CiliumConversion.Run(input, output);
         var report = ConversionReport.Of(input, output);
         if (folder is not null)
@@ -54,6 +62,16 @@ internal sealed class CiliumCommand(CommonOptions common, Kubectl kubectl)
             ReportView.Write(report, null, isVerbose, TextOutput.Stderr);
         }
         return report.IsExact ? ExitCode.Ok : ExitCode.Failure;
+    }
+
+    private static Requirement[] ParsePods(string text)
+    {
+        var parts = text.Split('/', 2);
+        var labels = parts.Skip(1).SelectMany(list => list.Split(',')).Select(label => label.Split('=')).ToArray();
+        var isNamespace = parts[0].Length > 0 && parts[0].All(letter => char.IsAsciiLetterLower(letter) || char.IsAsciiDigit(letter) || letter == '-');
+        return isNamespace && labels.All(label => label is [[_, ..], _])
+            ? [Requirement.Equal(PodSelection.NamespaceKey, parts[0]), .. labels.Select(label => Requirement.Equal(label[0], label[1]))]
+            : throw new CommandException(ExitCode.Usage, $"--ingress-pods {text}: write a namespace and its pods' labels, as in traefik/app=traefik");
     }
 
     private async Task<CiliumInput> ReadAsync(ParseResult parsed, ConversionOutput output, CancellationToken cancellationToken)

@@ -49,16 +49,16 @@ internal sealed class GitOpsLayout
     /// <summary>Whether the kustomization beside it does not list it, and no other does.</summary>
     public bool IsUnlisted(Document document) => _kustomizations.Contains(document.Folder) && !_includers.ContainsKey(document.FullPath);
 
-    public ImmutableArray<Placement> PlacementsOf(Document document) => PlacementsOf(document.FullPath);
+    public ImmutableArray<Placement> PlacementsOf(Document document) => PlacementsOf(document.FullPath) is [_, ..] found ? found : [new Placement()];
 
     private ImmutableArray<Placement> PlacementsOf(string path)
     {
-        // A cycle of references ends at this first entry.
-        if (!_placements.TryAdd(path, [new Placement()]))
+        // A cycle of references ends at this first entry, and adds no use.
+        if (!_placements.TryAdd(path, []))
             return _placements[path];
         // Flux and Argo CD apply everything below a folder that has no kustomization.
         if (!_includers.TryGetValue(path, out var includers))
-            return _placements[path] = Path.GetDirectoryName(path) is { } parent ? PlacementsOf(parent) : _placements[path];
+            return _placements[path] = Path.GetDirectoryName(path) is { } parent ? PlacementsOf(parent) : [new Placement()];
         var placements =
             from includer in includers
             from outer in includer.Folder is null ? [includer.Placement] : PlacementsOf(includer.Folder)

@@ -13,6 +13,9 @@ internal sealed class CiliumInput(IEnumerable<SourceObject> objects, CiliumConfi
 
     public bool IsCluster => isCluster;
 
+    /// <summary>The selector of the controller that replaces Cilium's Ingress and Gateway proxy; null if the user has named none.</summary>
+    public IReadOnlyList<Requirement>? IngressPods { get; set; }
+
     public IEnumerable<SourceObject> All => _byKind.SelectMany(ofKind => ofKind);
 
     /// <summary>The objects of one of <see cref="SourceKinds"/>, sorted by namespace and name.</summary>

@@ -74,10 +74,12 @@ internal sealed class PeerConversion(RuleContext context)
 
     private JsonObject[]? Entity(string entity, string field)
     {
+        if (entity == "ingress" && context.Input.IngressPods is { } controller)
+            return Pods(controller, field);
         if (entity == "ingress" && !context.IsDeny)
         {
             context.Note(NoteKind.LeftOut, field, "The entity ingress is Cilium's own Ingress and Gateway proxy, which Fabric lacks.",
-                "Allow the pods of the controller that replaces it.");
+                "Name the controller that replaces it with --ingress-pods NAMESPACE/KEY=VALUE.");
         }
         if (context.IsDeny && entity is "host")
             context.Note(NoteKind.LeftOut, field, "Fabric always lets a pod and its own node reach each other.", "Use the node's firewall.");

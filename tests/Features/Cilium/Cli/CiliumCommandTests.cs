@@ -107,13 +107,29 @@ public sealed class CiliumCommandTests : IDisposable
         ], JsonNode.Parse(kept.Stdout)!["notes"]!.AsArray().Where(note => note!["object"] is not null).Select(note => $"{note!["kind"]} {note["object"]}"));
     }
 
+    [Theory]
+    [InlineData("gateway/app.kubernetes.io/name=envoy,tier=edge", """{"matchLabels":{"app.kubernetes.io/name":"envoy","tier":"edge"}}""")]
+    [InlineData("gateway", null)]
+    public async Task The_entity_ingress_becomes_the_pods_of_the_new_controller(string pods, string? podSelector)
+    {
+        var policy = Write("policy.yaml", "{apiVersion: cilium.io/v2, kind: CiliumNetworkPolicy, metadata: {name: web, namespace: shop}, "
+            + "spec: {endpointSelector: {}, ingress: [{fromEntities: [ingress]}]}}");
+
+        var run = await RunAsync("-f", policy, "--ingress-pods", pods, "-o", "json");
+
+        var peer = Assert.Single(JsonNode.Parse(run.Stdout)!["objects"]![0]!["spec"]!["ingress"]![0]!["from"]!.AsArray())!;
+        Assert.Equal((0, "gateway", podSelector),
+            (run.ExitCode, $"{peer["namespaceSelector"]!["matchLabels"]!["kubernetes.io/metadata.name"]}", peer["podSelector"]?.ToJsonString()));
+    }
+
     [Fact]
     public async Task A_second_run_replaces_only_its_own_files_and_names_stay_inside_the_folder()
     {
         await RunAsync("-f", Write("pool.yaml", Pool), "--output-dir", Result);
         File.WriteAllText(Path.Combine(Result, "objects", "own.yaml"), "# mine\n");
+        var renamed = Pool.Replace("name: lan", "name: \"../../x\\ny\"", StringComparison.Ordinal);
 
-        var run = await RunAsync("-f", Write("pool.yaml", Pool.Replace("lan", "\"../../x\\ny\"", StringComparison.Ordinal)), "--output-dir", Result);
+        var run = await RunAsync("-f", Write("pool.yaml", renamed), "--output-dir", Result);
 
         Assert.Equal("", run.Stderr);
         Assert.Equal(["objects/addresspool-.._.._x_y.yaml", "objects/own.yaml", "values.yaml"],
@@ -136,6 +152,8 @@ public sealed class CiliumCommandTests : IDisposable
     [InlineData("a: [", "-f FILE: line ")]
     [InlineData("{kind: Secret, metadata: {name: key}}", "FILE: there are neither objects of Cilium nor its Helm values")]
     [InlineData(Pool, "--var NET: write NAME=VALUE", "--var", "NET")]
+    [InlineData(Pool, "--ingress-pods gateway/app: write", "--ingress-pods", "gateway/app")]
+    [InlineData(Pool, "--ingress-pods app=envoy: write", "--ingress-pods", "app=envoy")]
     public async Task Wrong_input_is_named(string text, string message, params string[] arguments)
     {
         var file = Write("input.yaml", text);

@@ -3,7 +3,7 @@ using static Fabric.Policy.Tests.TestCluster;
 
 namespace Fabric.Policy.Tests;
 
-[Trait("Feature", "policy")]
+[Trait("Feature", "policies")]
 public sealed class TrafficPolicyTests
 {
     private const string Db = "shop/db", Web = "shop/web", Robot = "shop/robot", Other = "two/robot";

@@ -117,7 +117,8 @@ public sealed class AddressTakeoverTests
     [InlineData("'2001:db8::5'", ", loadBalancerIP: 192.0.2.5", "10.96.0.7, 'fd00::7'", "192.0.2.5,2001:db8::5")]
     [InlineData("192.0.2.5", ", loadBalancerIP: 192.0.2.5", "10.96.0.7", "192.0.2.5")]
     [InlineData("'2001:db8::5,192.0.2.5'", "", "10.96.0.7", "192.0.2.5")]
-    public void Ciliums_annotation_adds_to_loadBalancerIP_and_may_name_a_family_that_the_Service_lacks(string ips, string spec, string clusterIps, string shown) =>
+    public void Ciliums_annotation_adds_to_loadBalancerIP_and_may_name_a_family_that_the_Service_lacks(
+        string ips, string spec, string clusterIps, string shown) =>
         Play(async (world, api) =>
         {
             api.Pool("lan", "192.0.2.0/29, '2001:db8::/125'");

@@ -73,7 +73,7 @@ public sealed class PolicyTestCommandTests : IDisposable
 
     [Theory]
     [InlineData("name the policies: -f FILE, or --delete NAME")]
-    [InlineData("there is no policy in /dev/null: write a NetworkPolicy, ClusterNetworkPolicy or MultiNetworkPolicy", "-f", "/dev/null")]
+    [InlineData("there is no policy in /dev/null: write a NetworkPolicy, ClusterNetworkPolicy, MultiNetworkPolicy, TrafficPolicy or", "-f", "/dev/null")]
     [InlineData("-f /nonexistent.yaml: ", "-f", "/nonexistent.yaml")]
     public async Task Without_a_policy_it_says_what_to_give(string message, params string[] arguments)
     {

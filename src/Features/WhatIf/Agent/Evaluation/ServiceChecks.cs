@@ -8,7 +8,7 @@ namespace Fabric.WhatIf.Agent;
 internal static class ServiceChecks
 {
     /// <summary>Parts of the paths of the fields and annotations that request a LoadBalancer IP.</summary>
-    public static string[] AddressFields { get; } = ["loadBalancerIP", "loadbalancerIPs", "fabric.cni.dev/addresses"];
+    public static string[] AddressFields { get; } = ["loadBalancerIP", .. VirtualIps.ServiceAnnotations.Addresses];
 
     /// <summary>The port at which the client would arrive, or why there is none.</summary>
     /// <param name="service">Null if it would be deleted.</param>
