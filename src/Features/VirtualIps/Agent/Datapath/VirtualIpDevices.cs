@@ -22,7 +22,7 @@ internal sealed class VirtualIpDevices(RouteNetlink host, Sysctl sysctl, BeforeS
         if (isV6 && Read($"{V6}/{link.Name}/disable_ipv6") != "0")
             return null;
         // Proxy NDP needs forwarding, and enabling that would make the interface ignore router advertisements.
-        var answersForOtherDevices = isV6 ? Read($"{V6}/{link.Name}/forwarding") != "0"
+        var answersForOtherDevices = isV6 ? Read($"{V6}/{link.Name}/forwarding") != "0" && HasLinkLocalAddress(link)
             : Read($"{V4}/all/arp_ignore") == "0" && Read($"{V4}/{link.Name}/arp_ignore") == "0";
         if (!answersForOtherDevices)
             return link;
@@ -43,6 +43,9 @@ internal sealed class VirtualIpDevices(RouteNetlink host, Sysctl sysctl, BeforeS
         foreach (var unused in links.Where(link => ManagedAddress.IsHoldingDevice(link) && !deviceIndexes.Contains(link.Index)))
             host.DeleteLink(unused.Index);
     }
+
+    /// <summary>Without one, the kernel sends no neighbor solicitation for a packet whose source is on another device, and so can't reply to clients.</summary>
+    private bool HasLinkLocalAddress(Link link) => host.ListAddresses().Any(own => own.LinkIndex == link.Index && own.Address.IsIPv6LinkLocal);
 
     private Link EnsureHoldingDevice(Link link)
     {
