@@ -186,6 +186,16 @@ public sealed class ClusterLink(
             ReadKubernetesClusterAsync = token => kubernetes?.ReadClusterUidAsync(token) ?? Task.FromResult<string?>(null),
         };
 
+    /// <summary>Enables the newest event format for a feature that needs it, if the cluster was never upgraded and so has no release to roll back to.</summary>
+    /// <remarks>The journal's level rises shortly after a success. The caller repeats the call until then.</remarks>
+    public async Task FinalizeIfNewAsync(CancellationToken cancellationToken)
+    {
+        if (node.Options.FinalizeAfter is null || Upgrade() is not { IsNewCluster: true } || _participant?.Entities is not { } entities)
+            return;
+        var finalize = new Membership.Command.FinalizeUpgrade(node.Options.NodeName, node.Streams.Catalog.Level, Membership.NewClusterReason);
+        await entities.Membership.AskAsync(finalize, cancellationToken);
+    }
+
     /// <summary>The progress of the cluster's upgrade. Without the store, the journal provides the last known finalized format level.</summary>
     private UpgradeStatus Upgrade()
     {

@@ -16,6 +16,9 @@ namespace Fabric.Cluster;
 /// </remarks>
 public sealed class Membership : IReplicatedEntity<Membership.State>
 {
+    /// <summary>Why an upgrade was finalized without the usual delay.</summary>
+    public const string NewClusterReason = "the cluster is new, and uses a feature that needs this format";
+
     public const string PersistenceKind = "membership";
 
     /// <summary>

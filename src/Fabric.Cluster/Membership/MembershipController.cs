@@ -45,9 +45,7 @@ internal sealed class MembershipController(LeaderTerm term, SingletonLeaseRecord
         // An unreachable member may come back with the previous release.
         if (members.UpgradeBlockers(common.Level).Any())
             return null;
-        var reason = skipsWait
-            ? "the cluster is new, and uses a feature that needs this format"
-            : $"all nodes have run its release for {after.TotalHours:0.##} h";
+        var reason = skipsWait ? Membership.NewClusterReason : $"all nodes have run its release for {after.TotalHours:0.##} h";
         var finalize = new Membership.Command.FinalizeUpgrade(self.Node, common.Level, reason);
         return term.RetryIfFailed(await term.Entities.Membership.AskAsync(finalize, cancellationToken));
     }

@@ -99,6 +99,9 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
     /// <summary>Whether this node is the leader, which reports on behalf of all agents.</summary>
     public Func<bool> IsLeader { get; init; } = () => false;
 
+    /// <summary>Called repeatedly while a policy waits for the upgrade to be finalized.</summary>
+    public Func<CancellationToken, Task> RequestFinalization { get; init; } = _ => Task.CompletedTask;
+
     /// <summary>Receives the time from a change to the confirmation of its flows.</summary>
     public Action<TimeSpan>? OnApplied { get; init; }
 
@@ -163,7 +166,7 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
                 [
                     _objects.RunAsync(_queue.Add, token), _peers.RunAsync(token), _faults.RunAsync(token), _serviceCidrCheck.RunAsync(token),
                     _knownPods.CacheChanged.SubscribeAsync(_queue.Add, token), _admission.FetchUnknownPodsAsync(_knownPods, _queue.Add, token),
-                    _gate.RunAsync(token), _queue.RunAsync(ReconcileAsync, token),
+                    _gate.RunAsync(RequestFinalization, token), _queue.RunAsync(ReconcileAsync, token),
                 ], cancellationToken);
         }
         finally

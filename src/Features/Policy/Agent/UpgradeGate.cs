@@ -39,12 +39,15 @@ internal sealed class UpgradeGate(Func<int> journalLevel, Action<PolicyRef, Poli
     }
 
     /// <summary>Polls while policies are restricted, because a new level is not an event of the journal.</summary>
-    public async Task RunAsync(CancellationToken cancellationToken)
+    /// <param name="requestFinalization">Called at each poll.</param>
+    public async Task RunAsync(Func<CancellationToken, Task> requestFinalization, CancellationToken cancellationToken)
     {
         while (true)
         {
             await (_restricted.Count == 0 ? _wake.WaitAsync(cancellationToken) : Task.Delay(s_pollInterval, time, cancellationToken));
             Recheck();
+            if (_restricted.Count > 0)
+                await requestFinalization(cancellationToken);
         }
     }
 }
