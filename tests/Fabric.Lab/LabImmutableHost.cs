@@ -35,7 +35,7 @@ internal static class LabImmutableHost
         mkdir -p bin etc var
         cp ../busybox bin
         for program in sh cat mount umount; do ln -s busybox "bin/$program"; done
-        cp /etc/passwd /etc/group etc
+        cp /etc/passwd /etc/group /etc/hosts etc
         ln -s usr/lib lib
         ln -s usr/lib64 lib64
         ln -s /run var/run

@@ -19,23 +19,9 @@ public sealed class TalosLab : HelmLab
     protected override string? Missing => base.Missing
         ?? (File.Exists(Shipped.OvsImage) ? null : "out/fabric-ovs-image.tar is not there (make image builds it)");
 
-    /// <summary>Talos enforces the standard baseline in every namespace that has no label, except kube-system.</summary>
-    protected override IReadOnlyList<string> ServerArguments(string folder)
-    {
-        var file = Path.Combine(folder, "admission.yaml");
-        File.WriteAllText(file, """
-            apiVersion: apiserver.config.k8s.io/v1
-            kind: AdmissionConfiguration
-            plugins:
-              - name: PodSecurity
-                configuration:
-                  apiVersion: pod-security.admission.config.k8s.io/v1
-                  kind: PodSecurityConfiguration
-                  defaults: {enforce: baseline}
-                  exemptions: {namespaces: [kube-system]}
-            """);
-        return [$"--admission-control-config-file={file}"];
-    }
+    /// <summary>The file is in the checkout, because the API server of a guest runs outside it.</summary>
+    protected override IReadOnlyList<string> ServerArguments =>
+        [$"--admission-control-config-file={Path.Combine(LabCheckout.Root, "tests", "Fabric.EndToEnd", "Helm", "talos-admission.yaml")}"];
 
     internal LabRelay StartKubePrism(ILabNode node) => new(node.Namespace, IPAddress.Loopback, KubePrismPort, Cluster.Endpoint);
 

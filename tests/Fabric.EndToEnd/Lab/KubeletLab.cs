@@ -61,7 +61,7 @@ public class KubeletLab : IAsyncLifetime
         if (isOutsideOfGuest)
             underlay.TakeNic("eth0");
         _cluster = Keep(LabKubernetes.StartForNodes(ServerAddress, PodCidrs, ServiceCidrs));
-        if (ServerArguments(_cluster.Folder) is [_, ..] arguments)
+        if (ServerArguments is [_, ..] arguments)
         {
             _cluster.Arguments = arguments;
             _cluster.Kill();
@@ -179,8 +179,8 @@ public class KubeletLab : IAsyncLifetime
         }
     }
 
-    /// <summary>Further arguments of the API server, whose files go into the folder.</summary>
-    protected virtual IReadOnlyList<string> ServerArguments(string folder) => [];
+    /// <summary>Further arguments of the API server.</summary>
+    protected virtual IReadOnlyList<string> ServerArguments => [];
 
     protected virtual ILabNode NewNode(LabUnderlay underlay) => LabNode.Create(underlay);
 

@@ -60,6 +60,17 @@ public abstract class KubernetesLab(int nodeCount, bool isStore, params (string 
         return Api.GetAsync(PodObject.Resource, "default", name, default);
     }
 
+    /// <summary>Attaches a pod for a Pod object, and reports it as running, as the kubelet does.</summary>
+    public async Task<Pod> RunPodAsync(EndToEndNode node, PodObject created)
+    {
+        var (pod, meta) = (node.NewPod(), created.Metadata);
+        pod.CniArgs = $"K8S_POD_NAMESPACE={meta.Namespace};K8S_POD_NAME={meta.Name};K8S_POD_UID={meta.Uid}";
+        await pod.AddAsync();
+        var status = Encoding.UTF8.GetBytes($$"""{"status": {"phase": "Running", "podIP": "{{pod.Address}}"} }""");
+        await Api.PatchAsync(PodObject.Resource, meta.Namespace, meta.Name!, new ApiPatch.Merge(status), "status", default);
+        return pod;
+    }
+
     protected virtual IEnumerable<string> PodCidrsOf(EndToEndNode node) => [PodCidrOf(node)];
 
     /// <summary>The path of the kubeconfig with which a node's agent reaches the API.</summary>

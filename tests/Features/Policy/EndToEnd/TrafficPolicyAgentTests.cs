@@ -1,6 +1,5 @@
 using System.Net;
 using System.Net.Sockets;
-using System.Text;
 using System.Text.Json.Nodes;
 using Fabric.Kubernetes;
 using Fabric.Lab;
@@ -24,12 +23,7 @@ public sealed class TrafficPolicyLab() : KubernetesLab(2, isStore: false,
             metadata: {name: {{name}}, namespace: default, labels: {app: {{name}} } }
             spec: {nodeName: {{node.Lab.Name}}, serviceAccountName: {{serviceAccount}}, containers: [{name: main, image: none}]}
             """);
-        var (pod, uid) = (node.NewPod(), (await Api.GetAsync(PodObject.Resource, "default", name, default)).Metadata.Uid);
-        pod.CniArgs = $"K8S_POD_NAMESPACE=default;K8S_POD_NAME={name};K8S_POD_UID={uid}";
-        await pod.AddAsync();
-        var status = Encoding.UTF8.GetBytes($$"""{"status": {"phase": "Running", "podIP": "{{pod.Address}}"} }""");
-        await Api.PatchAsync(PodObject.Resource, "default", name, new ApiPatch.Merge(status), "status", default);
-        return pod;
+        return await RunPodAsync(node, await Api.GetAsync(PodObject.Resource, "default", name, default));
     }
 
     public void PutPolicy(string app, string spec) => Server.Apply($$"""

@@ -43,7 +43,7 @@ public sealed class FloatingAddressLab() : KubernetesLab(3, isStore: true,
         ServiceLab.MakeOutside(Underlay);
         foreach (var node in Nodes)
             node.Namespace.Ip("route", "replace", "default", "via", ServiceLab.Outside);
-        _pod = await First.AddPodAsync();
+        _pod = await RunPodAsync(First, await PutPodAsync(First, "shop"));
         _server = LabTraffic.Serve(_pod.Namespace, HostServiceLab.PodPort, "shop");
         Server.Apply($$$"""
             apiVersion: fabric.cni.dev/v1alpha1
