@@ -42,16 +42,10 @@ public sealed class LabControlPlaneServer : IAsyncDisposable
             (not null, { Method: nameof(cluster.BackUp) }) => cluster.BackUp,
             (not null, { Method: nameof(cluster.Restore) }) => cluster.Restore,
             (not null, { Method: nameof(cluster.Kill) }) => cluster.Kill,
-            (not null, { Method: nameof(cluster.Restart) }) => () => Restart(cluster, request),
+            (not null, { Method: nameof(cluster.Restart) }) => cluster.Restart,
             _ => throw new LabException(request.Method, 0, "the method is unknown, or no control plane was started"),
         };
         method();
-    }
-
-    private static void Restart(LabKubernetes cluster, Request request)
-    {
-        cluster.Arguments = [.. request.Arguments.OfType<string>()];
-        cluster.Restart();
     }
 
     private async Task AcceptAsync()
@@ -86,9 +80,10 @@ public sealed class LabControlPlaneServer : IAsyncDisposable
         {
             try
             {
-                if (cluster is null && request is { Method: nameof(LabKubernetes.Start), Arguments: [{ } address, var serviceCidrs, var podCidrs] })
+                if (cluster is null && request is { Method: nameof(LabKubernetes.Start), Arguments: [{ } address, var serviceCidrs, var podCidrs, .. var more] })
                 {
-                    cluster = podCidrs is null ? LabKubernetes.Start(address, serviceCidrs) : LabKubernetes.StartForNodes(address, podCidrs, serviceCidrs);
+                    cluster = podCidrs is null ? LabKubernetes.Start(address, serviceCidrs)
+                        : LabKubernetes.StartForNodes(address, podCidrs, serviceCidrs, [.. more.OfType<string>()]);
                     relay = new LabRelay(LabNamespace.Current, IPAddress.Parse(address), cluster.Port, cluster.Port);
                     return new Response(null, cluster.Folder, cluster.Url);
                 }

@@ -59,6 +59,7 @@ public static class LabKubeadm
         LabCommand.Run(Program, ["init", "phase", "control-plane", "controller-manager", "--config", file, "--dry-run"],
             new Dictionary<string, string> { ["KUBEADM_INIT_DRYRUN_DIR"] = folder });
         var pod = File.ReadAllText(Directory.GetFiles(folder, "kube-controller-manager.yaml", SearchOption.AllDirectories).Single());
+        cluster.Kubectl("wait", "--for=create", "--namespace=kube-system", "serviceaccount/default", "--timeout=120s");
         cluster.Apply(pod.Replace("\nspec:\n", "\nspec:\n  schedulingGates: [{name: lab.example/never}]\n", StringComparison.Ordinal));
     }
 

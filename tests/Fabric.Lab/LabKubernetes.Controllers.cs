@@ -22,11 +22,12 @@ public sealed partial class LabKubernetes
 
     /// <summary>A whole control plane, for nodes with kubelets (<see cref="LabKubelet"/>): it gives them pod CIDRs, and them pods.</summary>
     /// <param name="at">An address at which a <see cref="LabRelay"/> leads to the API server.</param>
-    public static LabKubernetes StartForNodes(string at, string clusterCidr, string? serviceCidrs = null)
+    /// <param name="arguments">Further ones of the API server.</param>
+    public static LabKubernetes StartForNodes(string at, string clusterCidr, string? serviceCidrs = null, params string[] arguments)
     {
-        if (StartOutsideOfGuest(at, serviceCidrs, clusterCidr) is { } outside)
+        if (StartOutsideOfGuest(at, serviceCidrs, clusterCidr, arguments) is { } outside)
             return outside;
-        var made = Start(at, serviceCidrs, hasControllers: true);
+        var made = Start(at, serviceCidrs, hasControllers: true, arguments);
         made._controllers = made.Launch("kube-controller-manager",
         [
             Path.Combine(Assets, "kube-controller-manager"), $"--kubeconfig={made.KubeconfigFor("system:kube-controller-manager", isLocal: true)}",

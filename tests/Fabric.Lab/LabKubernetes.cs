@@ -111,18 +111,18 @@ public sealed partial class LabKubernetes : IDisposable
 
     /// <param name="podCidrs">Null: without controllers.</param>
     /// <returns>Null without a <see cref="LabRemoteControl.Server"/>.</returns>
-    private static LabKubernetes? StartOutsideOfGuest(string? at, string? serviceCidrs, string? podCidrs)
+    private static LabKubernetes? StartOutsideOfGuest(string? at, string? serviceCidrs, string? podCidrs, params string[] arguments)
     {
         if (LabRemoteControl.Server is not { } server)
             return null;
         var remote = new LabRemoteControl(server);
-        var started = remote.Call(nameof(Start), at ?? $"{server.Address}", serviceCidrs, podCidrs);
+        var started = remote.Call(nameof(Start), [at ?? $"{server.Address}", serviceCidrs, podCidrs, .. arguments]);
         return new LabKubernetes(remote, started.Folder!, new Uri(started.Url!));
     }
 
-    private static LabKubernetes Start(string? alsoAt, string? serviceCidrs, bool hasControllers)
+    private static LabKubernetes Start(string? alsoAt, string? serviceCidrs, bool hasControllers, params string[] arguments)
     {
-        var made = new LabKubernetes(alsoAt, serviceCidrs, hasControllers);
+        var made = new LabKubernetes(alsoAt, serviceCidrs, hasControllers) { Arguments = arguments };
         try
         {
             made._etcd = made.LaunchEtcd();
@@ -169,7 +169,7 @@ public sealed partial class LabKubernetes : IDisposable
     /// <summary>Starts the API server again after <see cref="Kill"/>; it is ready when this returns.</summary>
     public void Restart()
     {
-        if (IsForwarded(nameof(Restart), [.. Arguments]))
+        if (IsForwarded(nameof(Restart)))
             return;
         _server = LaunchServer();
         AwaitReady();

@@ -31,8 +31,7 @@ public sealed class TalosTests(TalosLab lab) : IClassFixture<TalosLab>
         MustBeImmutable(manual);
         var pods = await lab.PodsAsync("web", "client");
         await MustCarryTrafficAsync(server: pods[0], client: pods[3]);
-        var report = manual.Shell("fabric check 2>&1 || true");
-        Assert.True(report.Contains(" 0 failed", StringComparison.Ordinal), report);
+        Assert.Matches("across-nodes +passed", manual.Shell("fabric check"));
 
         manual.Shell("kubectl delete service web; kubectl delete daemonset web client --cascade=foreground");
         manual.Run("install/helm.md", "Uninstall");

@@ -60,13 +60,7 @@ public class KubeletLab : IAsyncLifetime
         var isOutsideOfGuest = LabRemoteControl.Server is not null;
         if (isOutsideOfGuest)
             underlay.TakeNic("eth0");
-        _cluster = Keep(LabKubernetes.StartForNodes(ServerAddress, PodCidrs, ServiceCidrs));
-        if (ServerArguments is [_, ..] arguments)
-        {
-            _cluster.Arguments = arguments;
-            _cluster.Kill();
-            _cluster.Restart();
-        }
+        _cluster = Keep(LabKubernetes.StartForNodes(ServerAddress, PodCidrs, ServiceCidrs, [.. ServerArguments]));
         if (!isOutsideOfGuest)
         {
             underlay.Namespace.Ip("address", "add", $"{ServerAddress}/24", "dev", LabUnderlay.Device);

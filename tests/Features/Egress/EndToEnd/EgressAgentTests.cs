@@ -99,7 +99,7 @@ public abstract class EgressAgentTests(OutsideServerLab lab)
             frozen.Agent.Resume();
         }
 
-        static bool Holds(EndToEndNode node, string address) => node.Namespace.Ip("-o", "address").Contains($" {address}/", StringComparison.Ordinal);
+        static bool Holds(EndToEndNode node, string address) => node.Namespace.Ip("-o", "address", "show", "to", address).Length > 0;
     }
 
     private static async Task LeaveUnderAsync(string v4, string v6, params Pod[] pods)
