@@ -14,7 +14,7 @@ internal sealed class NetworkPolicyReview(SourceObject policy, ClusterRanges clu
 
     private const string UpdateSource = "Put the rewritten policy where the original comes from, or the next release undoes it.";
 
-    private bool _isRewritten, _needsIdentities;
+    private bool _isRewritten, _needsIdentities, _needsOutside;
 
     public static void Convert(CiliumInput input, ConversionOutput output)
     {
@@ -46,7 +46,7 @@ internal sealed class NetworkPolicyReview(SourceObject policy, ClusterRanges clu
                     metadata[field] = new JsonObject(entries.Select(entry => KeyValuePair.Create(entry.Key, (JsonNode?)entry.Value)));
             }
         }
-        if (_needsIdentities)
+        if (_needsIdentities || _needsOutside)
             AddTrafficPolicy(subject);
     }
 
@@ -105,13 +105,14 @@ internal sealed class NetworkPolicyReview(SourceObject policy, ClusterRanges clu
             return Copy(peer);
         }
         _isRewritten = true;
+        _needsOutside |= cidr.PrefixLength == 0 && excepted.Length == 0 && field.StartsWith("spec.ingress", StringComparison.Ordinal);
         output.Note(NoteKind.ChangedMeaning, policy, field, $"{Reason} The rewritten policy excepts the pod CIDRs and today's nodes.",
             $"{UpdateSource} A TrafficPolicy with outside also excepts future nodes.");
         string[] except = [.. block.ItemsAt("except").Select(text => $"{text}"), .. inside.Select(range => $"{range}")];
         return inside.Any(range => range.Contains(cidr)) ? null : Block("ipBlock", $"{cidr}", except);
     }
 
-    /// <summary>Labels such as that of the service account match no pod under Fabric, so a second policy has their meaning.</summary>
+    /// <summary>Adds a second policy for what a NetworkPolicy can't express under Fabric.</summary>
     private void AddTrafficPolicy(PodSelection subject)
     {
         var spec = (subject with { Namespaces = null }).ToJson(null);
@@ -122,8 +123,9 @@ internal sealed class NetworkPolicyReview(SourceObject policy, ClusterRanges clu
         foreach (var direction in subject.Loss is null ? isolated : [])
             spec[direction.Rules] = converted[direction.Rules]?.DeepClone();
         output.Add(policy, TrafficPolicy, spec);
-        output.Note(NoteKind.ChangedMeaning, policy, null, "It selects by a label that only Cilium's identities have. A TrafficPolicy has that meaning.",
-            "Delete the NetworkPolicy after the move.");
+        var reason = _needsIdentities ? "It selects by a label that only Cilium's identities have. A TrafficPolicy has that meaning."
+            : "Its exceptions also cover the outside clients that a node masquerades. A TrafficPolicy admits them.";
+        output.Note(NoteKind.ChangedMeaning, policy, null, reason, "Delete the NetworkPolicy after the move.");
 
         JsonObject? PeerOf(JsonElement peer, string field)
         {

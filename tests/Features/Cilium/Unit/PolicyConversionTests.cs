@@ -107,6 +107,38 @@ public sealed class PolicyConversionTests
         Assert.Equal(isNamed ? ["ChangedMeaning spec.egress[0].to[0]"] : [], conversion.Losses);
     }
 
+    [Theory]
+    [InlineData("ingress: [{fromEntities: [world]}]", "type: NodePort", true)]
+    [InlineData("ingress: [{fromCIDR: [192.0.2.0/24]}]", "type: LoadBalancer, selector: {app: web}", true)]
+    [InlineData("ingressDeny: [{fromCIDR: [192.0.2.0/24]}]", "type: LoadBalancer", true)]
+    [InlineData("ingress: [{fromEntities: [world]}]", "type: LoadBalancer, externalTrafficPolicy: Local", false)]
+    [InlineData("ingress: [{fromEntities: [world]}]", "type: NodePort, selector: {app: db}", false)]
+    [InlineData("ingress: [{fromEntities: [world]}]", "type: ClusterIP", false)]
+    [InlineData("egress: [{toEntities: [world]}]", "type: NodePort", false)]
+    public void A_rule_for_outside_clients_is_named_if_a_Service_masquerades_them(string rules, string service, bool isNamed)
+    {
+        var policy = Policy(rules).Replace("endpointSelector: {}", "endpointSelector: {matchLabels: {app: web}}", StringComparison.Ordinal);
+
+        var conversion = new ConvertedPolicies($"{policy}\n---\n{{kind: Service, metadata: {{name: web, namespace: shop}}, spec: {{{service}}}}}");
+
+        Assert.Equal(isNamed ? ["ChangedMeaning with Service shop/web"] : [], conversion.Losses);
+    }
+
+    [Theory]
+    [InlineData("ingress: [{from: [{ipBlock: {cidr: 0.0.0.0/0}}]}]", true)]
+    [InlineData("egress: [{to: [{ipBlock: {cidr: 0.0.0.0/0}}]}]", false)]
+    public void Excepting_the_cluster_from_an_ipBlock_does_not_cut_off_masqueraded_clients(string rules, bool needsOutside)
+    {
+        var conversion = new ConvertedPolicies($$"""
+            {kind: NetworkPolicy, metadata: {name: p, namespace: shop}, spec: {podSelector: {}, {{rules}} } }
+            ---
+            {kind: Node, metadata: {name: a}, spec: {podCIDRs: [10.244.0.0/24]} }
+            """, "ipam=kubernetes");
+
+        var added = conversion.Output.Objects.Where(converted => converted.Kind == "TrafficPolicy").Select(converted => converted.Json["spec"]!.ToJsonString());
+        Assert.Equal(needsOutside ? [Json("{podSelector: {}, isolate: [Ingress], ingress: [{from: [{outside: {cidr: 0.0.0.0/0}}]}]}")] : [], added);
+    }
+
     [Fact]
     public void No_damaged_policy_makes_the_conversion_fail()
     {
