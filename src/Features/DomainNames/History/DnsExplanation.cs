@@ -11,13 +11,16 @@ namespace Fabric.DomainNames;
 /// <param name="Answers">The pod's answers with the target's address or its LoadBalancer IPs, the newest first.</param>
 internal sealed record DnsExplanation(PastNode Node, AttachmentId Pod, ConnectionTuple Connection, PolicyVerdict? Verdict, ImmutableArray<DnsAnswer> Answers)
 {
+    private const int MaxOtherNames = 5;
+
     /// <summary>How to allow the connection; null if domain names are irrelevant to it.</summary>
     public string? Remedy => Answers.FirstOrDefault(WouldAllow) switch
     {
         { Status: DnsAnswerStatus.Expired } => "if the client caches addresses longer than their TTL, raise --dns-grace-period",
         { Status: DnsAnswerStatus.Untrusted, Resolver: var resolver } => $"let the pod use the cluster's DNS, or add {resolver} to --dns-resolvers",
         _ when Answers.FirstOrDefault(a => a.Key.IsTrusted) is { } trusted && VerdictFor(trusted) is { IsAllowed: false } denial =>
-            PolicyRemedy.ForDomains(denial, [trusted.Name]),
+            PolicyRemedy.ForDomains(denial, [trusted.Name]) is var remedy && OtherNames(trusted) is { } others && remedy is not null
+                ? $"{remedy}, or instead of {trusted.Name} the name that the client uses: it also resolved {others} to this address" : remedy,
         _ => WouldAllow(_ => Patterns)
             ? "the pod must resolve an allowed name before it connects, or allow only this address and port by an ipBlock" : null,
     };
@@ -53,6 +56,12 @@ internal sealed record DnsExplanation(PastNode Node, AttachmentId Pod, Connectio
 
     private static ImmutableArray<DnsAnswer> AnswersFor(PastNode node, AttachmentId pod, ConnectionTuple connection) =>
         [.. AddressesOf(node, connection).SelectMany(address => node.State.Dns.Find(pod, address))];
+
+    /// <summary>A packet does not tell which of an address's names the client meant.</summary>
+    /// <returns>Null if there is no other.</returns>
+    private string? OtherNames(DnsAnswer answer) =>
+        Answers.Where(other => other.Key.IsTrusted && other.Name != answer.Name).Select(other => other.Name).Distinct().ToArray() is [_, ..] names
+            ? string.Join(", ", names.Take(MaxOtherNames)) : null;
 
     private static string DescribeAnswer(DnsAnswer answer, DateTimeOffset at) => answer.Resolver is null
         ? $"the agent recovered {answer.Address} for {answer.Name} from the bridge's flows at {Humanize.Time(answer.At, at)}"

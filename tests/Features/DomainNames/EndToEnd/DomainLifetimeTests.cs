@@ -19,6 +19,20 @@ public sealed class DomainLifetimeTests(DomainLab lab)
     [SkippableTheory]
     [InlineData(false)]
     [InlineData(true)]
+    public Task The_remedy_for_an_address_with_several_names_lists_them(bool v6) => lab.TestAsync(async () =>
+    {
+        await using var pod = await lab.AddPodAsync(lab.First, "kept.test");
+        lab.Answer(29, ttl: 300);
+        await pod.ResolveAsync(Scripted(v6), "asked.test", v6);
+        var address = await pod.ResolveAsync(Scripted(v6), "other.test", v6);
+
+        await UntilAsync(async () => await WhyAsync(pod, address) is var answer && answer.Contains("it also resolved", StringComparison.Ordinal)
+            && answer.Contains("asked.test", StringComparison.Ordinal) && answer.Contains("other.test", StringComparison.Ordinal), "why names both");
+    });
+
+    [SkippableTheory]
+    [InlineData(false)]
+    [InlineData(true)]
     public Task A_connection_outlives_its_answer_and_ends_with_its_name(bool v6) => lab.TestAsync(async () =>
     {
         await using var pod = await lab.AddPodAsync(lab.First, "short.test, kept.test");
