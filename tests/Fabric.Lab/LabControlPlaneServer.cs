@@ -80,7 +80,8 @@ public sealed class LabControlPlaneServer : IAsyncDisposable
         {
             try
             {
-                if (cluster is null && request is { Method: nameof(LabKubernetes.Start), Arguments: [{ } address, var serviceCidrs, var podCidrs, .. var more] })
+                if (cluster is null
+                    && request is { Method: nameof(LabKubernetes.Start), Arguments: [{ } address, var serviceCidrs, var podCidrs, .. var more] })
                 {
                     cluster = podCidrs is null ? LabKubernetes.Start(address, serviceCidrs)
                         : LabKubernetes.StartForNodes(address, podCidrs, serviceCidrs, [.. more.OfType<string>()]);
