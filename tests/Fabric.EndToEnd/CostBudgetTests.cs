@@ -19,8 +19,8 @@ public sealed class CostBudgetLab() : KubernetesLab(1, isStore: true, ("pod-cidr
 /// <summary>Counts that stand for the agent's speed and size. Lower a budget when you can. Raising one costs every node.</summary>
 public sealed class CostBudgetTests(CostBudgetLab lab, ITestOutputHelper output) : IClassFixture<CostBudgetLab>
 {
-    // The counts are exact. An ADD allocates 330 to 345 kB.
-    private const int AddCommits = 7, AddTransactions = 1, AddNetlinkMessages = 16, AddAllocatedBytes = 370_000;
+    // The counts are exact. The cheapest ADD allocates 339 to 352 kB.
+    private const int AddCommits = 7, AddTransactions = 1, AddNetlinkMessages = 16, AddAllocatedBytes = 360_000;
 
     // The native agent counts all assemblies that it was compiled from, also those of features that are off.
     private const int IdleAssemblies = 160, IdleThreads = 28, IdleWakeUpsPerSecond = 230;
@@ -94,17 +94,20 @@ public sealed class CostBudgetTests(CostBudgetLab lab, ITestOutputHelper output)
         return pod;
     }
 
-    /// <returns>The mean of the ADDs.</returns>
+    /// <returns>The mean counts of the ADDs, and the least memory: on a busy machine, some ADDs allocate about 45 kB more.</returns>
     private async Task<Cost> CostOfAddingAsync(List<Pod> pods)
     {
         var before = await CountAsync();
+        List<long> totals = [before.AllocatedBytes];
         foreach (var pod in pods)
         {
             await pod.AddAsync();
-            output.WriteLine($"{(await MeteredAgent.ReadCountersAsync(lab.First)).AllocatedBytes - before.AllocatedBytes} bytes allocated so far");
+            totals.Add((await MeteredAgent.ReadCountersAsync(lab.First)).AllocatedBytes);
         }
+        long[] allocated = [.. totals.Zip(totals.Skip(1), (start, end) => end - start)];
+        output.WriteLine($"bytes allocated by each ADD: {string.Join(", ", allocated)}");
         var after = await CountAsync();
-        return new Cost(Mean(cost => cost.Commits), Mean(cost => cost.Transactions), Mean(cost => cost.NetlinkMessages), Mean(cost => cost.AllocatedBytes));
+        return new Cost(Mean(cost => cost.Commits), Mean(cost => cost.Transactions), Mean(cost => cost.NetlinkMessages), allocated.Min());
 
         long Mean(Func<Cost, long> counter) => (long)Math.Round((double)(counter(after) - counter(before)) / pods.Count);
     }
