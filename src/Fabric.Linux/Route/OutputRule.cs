@@ -52,15 +52,7 @@ public static class OutputRules
     private static List<OutputRule> ListAll(RouteNetlink host)
     {
         ArgumentNullException.ThrowIfNull(host);
-        try
-        {
-            return host.Socket.List("list rules", RuleMessage.Get, writer => RuleMessage.WriteList(writer, family: 0), Parse);
-        }
-        catch (NetlinkException e) when (e.Errno == Errno.NotSupported)
-        {
-            // The kernel was built without policy routing.
-            return [];
-        }
+        return RuleMessage.List(host.Socket, Parse);
     }
 
     private static void Send(RouteNetlink host, ushort type, ushort flags, string verb, OutputRule rule)

@@ -89,18 +89,7 @@ public sealed partial class RouteNetlink
         TryDelete(RuleMessage.Delete, $"delete {Describe(rule)}", writer => RuleMessage.Write(writer, FamilyCode(rule.Family), rule));
 
     /// <summary>Lists the routing rules of both families that match a mark.</summary>
-    public IReadOnlyList<MarkRule> ListRules()
-    {
-        try
-        {
-            return _socket.List("list rules", RuleMessage.Get, writer => RuleMessage.WriteList(writer, family: 0), body => RuleMessage.Parse(body));
-        }
-        catch (NetlinkException exception) when (exception.Errno == Errno.NotSupported)
-        {
-            // The kernel was built without policy routing.
-            return [];
-        }
-    }
+    public IReadOnlyList<MarkRule> ListRules() => RuleMessage.List(_socket, RuleMessage.Parse);
 
     /// <summary>Adds a neighbour entry; EEXIST when there is one.</summary>
     public void AddNeighbour(Neighbour neighbour) => Request(

@@ -74,15 +74,7 @@ public static class RoutingRules
     public static IReadOnlyList<RoutingRule> ListAllRules(this RouteNetlink host)
     {
         ArgumentNullException.ThrowIfNull(host);
-        try
-        {
-            return host.Socket.List("list rules", RuleMessage.Get, writer => RuleMessage.WriteList(writer, family: 0), Parse);
-        }
-        catch (NetlinkException e) when (e.Errno == Errno.NotSupported)
-        {
-            // The kernel was built without policy routing.
-            return [];
-        }
+        return RuleMessage.List(host.Socket, Parse);
     }
 
     /// <exception cref="ArgumentException">The rule has <see cref="RoutingRule.HasOtherSelectors"/>.</exception>

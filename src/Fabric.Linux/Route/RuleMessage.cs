@@ -24,7 +24,20 @@ internal static class RuleMessage
             writer.U8(Protocol, rule.Protocol);
     }
 
-    public static void WriteList(NetlinkWriter writer, byte family) => writer.Put(new RouteMessage.Header { Family = family });
+    /// <summary>Lists the rules of all families for which <paramref name="parse"/> does not return null.</summary>
+    public static List<T> List<T>(NetlinkSocket socket, Func<ReadOnlySpan<byte>, T?> parse)
+        where T : class
+    {
+        try
+        {
+            return socket.List("list rules", Get, writer => writer.Put(new RouteMessage.Header()), parse);
+        }
+        catch (NetlinkException e) when (e.Errno == Errno.NotSupported)
+        {
+            // The kernel was built without policy routing.
+            return [];
+        }
+    }
 
     /// <summary>Decodes RTM_NEWRULE; null when cut off, of another family, or without a mark.</summary>
     public static MarkRule? Parse(ReadOnlySpan<byte> body)
