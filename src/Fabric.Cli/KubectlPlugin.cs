@@ -41,7 +41,11 @@ internal static class KubectlPlugin
         // The files that the web UI's --journal names are on this machine.
         if (AsksForHelp(args) || isWebUi && NeedsNoCluster(args))
             return await FabricCommand.InvokeAsync(args, serveUi);
-        var (pods, call) = (new AgentPods(kubectl), new PluginCommand(kubectl, node, args, local => FabricCommand.InvokeAsync(local, serveUi)));
+        var pods = new AgentPods(kubectl);
+        var call = new PluginCommand(kubectl, node, args, local => FabricCommand.InvokeAsync(local, serveUi))
+        {
+            NeedsContext = NamespaceOptions.NeedsContext(FabricCommand.BuildRoot().Parse(args)),
+        };
         if (await pods.IsExecForbiddenAsync() && await RunWithoutExecAsync(call) is { } exitCode)
             return exitCode;
         if (await pods.ChooseAsync(node) is not { } pod)
@@ -81,7 +85,7 @@ internal static class KubectlPlugin
     private static async Task<int?> RunWithoutExecAsync(PluginCommand call)
     {
         if (NeedsNoCluster(call.Arguments))
-            return await call.RunLocallyAsync(call.Arguments);
+            return await call.RunLocallyAsync(await call.ApplyContextDefaultsAsync());
         return InstalledFeatures.Of<IAgentGateway>() is [var gateway] ? await gateway.RunAsync(call) : null;
     }
 }

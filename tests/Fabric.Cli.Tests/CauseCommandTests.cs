@@ -59,7 +59,7 @@ public sealed class CauseCommandTests
     [Theory]
     [InlineData(2, "'pod' is not an IPv4 or IPv6 address", "explain", "ip", "pod")]
     [InlineData(2, "--port and --proto need a name", "why", "--port", "80")]
-    [InlineData(2, "-A queries the whole cluster", "why", "default/web-0", "-A")]
+    [InlineData(2, "'web-0' can't be looked up in all namespaces", "why", "web-0", "-A")]
     [InlineData(2, "'nw_dst=' does not name a flow", "explain", "flow", "nw_dst=")]
     [InlineData(2, "name either a pod or a request", "timeline")]
     [InlineData(1, "this node had no interface of 'default/none' at that time", "explain", "port", "default/none")]

@@ -96,13 +96,7 @@ internal static class FabricCommand
 
     internal static CommandTree BuildTree(CommonOptions common, Func<UiRequest, CancellationToken, Task<int>>? serveUi, Kubectl kubectl)
     {
-        var root = new RootCommand(
-            """
-            Shows the state and the history of a Fabric node, removes nodes from the cluster, and creates virtual networks.
-
-            Exit codes: 0 success, 1 the result is negative, 2 wrong usage, 3 the agent or Open vSwitch can't be reached,
-            4 a tested change would break connections.
-            """)
+        var root = new RootCommand("Explains why connections fail, shows the network's state and history, and administers a Fabric cluster.")
         {
             common.AdminSocket,
             common.Output,
@@ -113,10 +107,9 @@ internal static class FabricCommand
         root.Directives.Add(new CompletionDirective());
         var tree = new CommandTree(root, common, kubectl);
 
-        tree.Add(CommandGroup.State, CreateQuery(common, "status", "Shows a summary of the node's state. Exit code 1: the node is not ready.",
-            AdminPaths.Status, () => AdminJson.Default.StatusResult,
-            StatusView.Write, s => s.Readiness.Ready ? ExitCode.Ok : ExitCode.Failure),
-            "fabric status", "fabric status --all-nodes");
+        var status = CreateQuery(common, "status", "Shows a summary of the node's state. Exit code 1: the node is not ready.",
+            AdminPaths.Status, () => AdminJson.Default.StatusResult, StatusView.Write, s => s.Readiness.Ready ? ExitCode.Ok : ExitCode.Failure);
+        tree.Add(CommandGroup.State, tree.ListFirst(status, rank: 60), "fabric status", "fabric status --all-nodes");
         tree.Add(CommandGroup.State, MembersCommand.Create(common), "fabric members", "fabric members --watch", "fabric members --at 02:55");
         tree.Add(CommandGroup.State, MeshCommand.Create(common), "fabric mesh", "fabric mesh --network blue", "fabric mesh --at 02:55");
         tree.Add(CommandGroup.State, PortsCommand.Create(common), "fabric ports --verbose", "fabric ports --node node-b", "fabric ports --at 02:55",
@@ -142,9 +135,9 @@ internal static class FabricCommand
         tree.Add(CommandGroup.Connections, TraceCommand.Create(common), "fabric trace default/web-0 default/db-0 --port 5432",
             "fabric trace default/web-0 192.0.2.53 --proto udp --port 53",
             "fabric trace default/web-0 default/db-0 --at 02:55 --journal node-a.db --journal node-b.db");
-        tree.Add(CommandGroup.Connections, UiCommand.Create(common, serveUi), "fabric ui", "fabric ui --journal night.fabric-journal.gz",
-            "fabric ui --journal node-a.db --journal node-b.db");
-        tree.Add(CommandGroup.Troubleshooting, new CheckCommand(common, kubectl).Create(tree.SetExamples));
+        tree.Add(CommandGroup.Connections, tree.ListFirst(UiCommand.Create(common, serveUi), rank: 40), "fabric ui",
+            "fabric ui --journal night.fabric-journal.gz", "fabric ui --journal node-a.db --journal node-b.db");
+        tree.Add(CommandGroup.Troubleshooting, tree.ListFirst(new CheckCommand(common, kubectl).Create(tree.SetExamples), rank: 50));
         tree.Add(CommandGroup.Troubleshooting, new SupportBundleCommand(common, kubectl).Create(), "fabric support-bundle",
             "fabric support-bundle incident.tar.gz --since 2h --redact",
             "fabric support-bundle --local");

@@ -26,6 +26,7 @@ public sealed class CommandTree(RootCommand root, CommonOptions common, Kubectl 
     private readonly Dictionary<Command, string[]> _examples = [];
     private readonly Dictionary<Command, CommandGroup> _groups = [];
     private readonly Dictionary<Command, string[]> _teamOptions = [];
+    private readonly Dictionary<Command, int> _ranks = [];
 
     public RootCommand Root => root;
 
@@ -41,6 +42,14 @@ public sealed class CommandTree(RootCommand root, CommonOptions common, Kubectl 
             SetExamples(command, examples);
     }
 
+    /// <summary>Moves a command out of its group to the start of <c>fabric --help</c>, among the few that most users need.</summary>
+    /// <param name="rank">The lowest is listed first. Existing ranks are multiples of 10.</param>
+    public Command ListFirst(Command command, int rank)
+    {
+        _ranks[command] = rank;
+        return command;
+    }
+
     /// <summary>Sets the lines that the help of a command or subcommand ends with.</summary>
     public void SetExamples(Command command, string[] examples) => _examples[command] = examples;
 
@@ -48,13 +57,17 @@ public sealed class CommandTree(RootCommand root, CommonOptions common, Kubectl 
     public IReadOnlyDictionary<Command, string[]> TeamOptions => _teamOptions;
 
     /// <summary>Declares that a command respects <see cref="CommonOptions.Team"/> with these options. Teams can use no others.</summary>
+    /// <remarks><c>-n</c> is permitted with the team's own namespace. <c>-A</c> is not.</remarks>
     public Command AllowTeams(Command command, params string[] options)
     {
-        _teamOptions[command] = [common.Output.Name, common.Verbose.Name, .. options];
+        _teamOptions[command] = [common.Output.Name, common.Verbose.Name, "--namespace", NamespaceOptions.ContextOption, .. options];
         return command;
     }
 
     internal string[] ExamplesOf(Command command) => _examples.GetValueOrDefault(command, []);
 
-    internal IEnumerable<Command> CommandsIn(CommandGroup group) => root.Subcommands.Where(command => !command.Hidden && _groups[command] == group);
+    internal IEnumerable<Command> FirstCommands => _ranks.Keys.OrderBy(command => _ranks[command]);
+
+    internal IEnumerable<Command> CommandsIn(CommandGroup group) =>
+        root.Subcommands.Where(command => !command.Hidden && !_ranks.ContainsKey(command) && _groups[command] == group);
 }

@@ -17,6 +17,9 @@ public sealed record PluginCommand(Kubectl Kubectl, string? Node, string[] Argum
 {
     private Task<string>? _namespace;
 
+    /// <inheritdoc cref="NamespaceOptions.NeedsContext"/>
+    public bool NeedsContext { get; init; }
+
     /// <summary>The value of <c>-n</c> among arguments; null if there is none.</summary>
     public static string? ParseNamespace(string[] arguments)
     {
@@ -27,13 +30,14 @@ public sealed record PluginCommand(Kubectl Kubectl, string? Node, string[] Argum
     /// <summary>The namespace of kubectl's context, which kubectl apply takes for objects that name none.</summary>
     public Task<string> DefaultNamespaceAsync() => _namespace ??= ReadNamespaceAsync();
 
-    /// <summary>The arguments, extended by the defaults from kubectl's context.</summary>
+    /// <summary>The arguments, with the namespace of kubectl's context if the command needs it.</summary>
     public async Task<string[]> ApplyContextDefaultsAsync()
     {
-        var arguments = Arguments;
-        foreach (var feature in InstalledFeatures.Of<IKubectlCommand>())
-            arguments = await feature.AddContextAsync(arguments, DefaultNamespaceAsync);
-        return arguments;
+        var ns = NeedsContext ? await DefaultNamespaceAsync() : NamespaceOptions.DefaultNamespace;
+        if (ns == NamespaceOptions.DefaultNamespace)
+            return Arguments;
+        var optionCount = Arguments.TakeWhile(argument => argument != "--").Count();
+        return [.. Arguments[..optionCount], NamespaceOptions.ContextOption, ns, .. Arguments[optionCount..]];
     }
 
     /// <summary>The arguments and standard input for running the command remotely, where local files are unavailable.</summary>
@@ -51,5 +55,5 @@ public sealed record PluginCommand(Kubectl Kubectl, string? Node, string[] Argum
 
     private async Task<string> ReadNamespaceAsync() =>
         await Kubectl.TryRunAsync(["config", "view", "--minify", "-o", "jsonpath={..namespace}"], CancellationToken.None) is (0, var output, _)
-        && output.Trim() is { Length: > 0 } ns ? ns : "default";
+        && output.Trim() is { Length: > 0 } ns ? ns : NamespaceOptions.DefaultNamespace;
 }

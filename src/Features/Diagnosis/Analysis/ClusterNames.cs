@@ -1,3 +1,4 @@
+using Fabric.CommandLine;
 using Fabric.DomainNames;
 using Fabric.FlowRecords;
 using Fabric.Messages;

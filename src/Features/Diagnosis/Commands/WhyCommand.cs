@@ -13,32 +13,13 @@ internal sealed class WhyCommand(CommonOptions common)
 {
     public const string Name = "why";
 
-    /// <summary>The hidden option in which the kubectl plugin passes the namespace of kubectl's current context.</summary>
-    public const string ContextOption = "--default-namespace";
-
     private static readonly TimeSpan s_defaultRange = TimeSpan.FromHours(1);
 
     private readonly HistoryOptions _history = new();
 
-    private readonly Argument<string?> _source = new("SRC")
-    {
-        Description = "A pod (NAME or NAMESPACE/NAME), a workload (deploy/web, sts/db, ds/…, job/…, cronjob/…), node/NAME or an address",
-        Arity = ArgumentArity.ZeroOrOne,
-    };
-
-    private readonly Argument<string?> _target = new("DST")
-    {
-        Description = "A pod, a workload, a node, an address, a Service (svc/db), a DNS name or a URL. It may end with :PORT",
-        Arity = ArgumentArity.ZeroOrOne,
-    };
-
-    private readonly Option<string?> _namespace = new("--namespace", "-n")
-    {
-        Description = "The namespace of unqualified names. Default: kubectl's current namespace; for DST, SRC's namespace", HelpName = "NAME",
-    };
-
-    private readonly Option<bool> _allNamespaces = new("--all-namespaces", "-A") { Description = "List what failed in the whole cluster" };
-    private readonly Option<string?> _context = new(ContextOption) { Hidden = true };
+    private readonly NameArgument _source = new("SRC", "The source", NameKinds.Source) { Arity = ArgumentArity.ZeroOrOne };
+    private readonly NameArgument _target = new("DST", "The destination", NameKinds.Target) { Arity = ArgumentArity.ZeroOrOne };
+    private readonly NamespaceOptions _namespaces = new(common, NamespaceUse.Query);
 
     private readonly Option<string?> _since = new("--since")
     {
@@ -62,22 +43,22 @@ internal sealed class WhyCommand(CommonOptions common)
         Description = "With --verbose or JSON, don't verify the verdicts by tracing in a temporary Open vSwitch; this is faster",
     };
 
-    /// <summary>Whether a name is an address or NAMESPACE/NAME.</summary>
-    public static bool IsQualified(string name) =>
-        !name.StartsWith('-') && PacketEndpoint.TryParse(name, out _) && EndpointName.Parse(name, "") is { KindPrefix: null, Port: null };
-
     public Command Make()
     {
         var command = new Command(Name,
             "Says why connections from SRC to DST work or fail, since when, and what to do. Without DST, it lists failed connections by cause. "
             + "With an address alone, it shows that address's owner. Exit code 1: something fails at the end of the range.")
         {
-            _source, _target, _namespace, _allNamespaces, _context, _since, _until, _port, _protocol, _new, _established, _history.Journals, _noConfirm,
+            _source, _target, _since, _until, _port, _protocol, _new, _established, _history.Journals, _noConfirm,
         };
+        _namespaces.AddTo(command);
         _protocol.AcceptOnlyFromAmong("tcp", "udp", "sctp", "icmp");
         command.SetAction(RunAsync);
         return command;
     }
+
+    /// <summary>Whether a name is an address or NAMESPACE/NAME.</summary>
+    private static bool IsQualified(string name) => PacketEndpoint.TryParse(name, out _) && EndpointName.Parse(name, "") is { KindPrefix: null, Port: null };
 
     private async Task<int> RunAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
@@ -116,11 +97,12 @@ internal sealed class WhyCommand(CommonOptions common)
 
     private void Validate(ParseResult parsed)
     {
-        foreach (var name in new[] { parsed.GetValue(_source), parsed.GetValue(_target) }.OfType<string>())
-            EndpointName.Parse(name, "");
+        var scope = _namespaces.Read(parsed);
+        // Alone, a Service or a name with a port selects the connections to it.
+        var source = scope.ReadName(parsed, _source, parsed.GetValue(_target) is null ? NameKinds.Target : null);
+        scope.ForTarget(source).ReadName(parsed, _target);
         var hasName = parsed.GetValue(_source) is not null;
         var problem = parsed.GetValue(_new) && parsed.GetValue(_established) ? "--new and --established exclude each other"
-            : parsed.GetValue(_allNamespaces) && (hasName || parsed.GetValue(_namespace) is not null) ? "-A queries the whole cluster: omit the names and -n"
             : !hasName && (parsed.GetValue(_port) is not null || parsed.GetValue(_protocol) is not null) ? "--port and --proto need a name, such as deploy/web"
             : FetchedJournals.AreRequested(parsed) && parsed.GetValue(_history.Journals) is [_, ..]
                 ? "--journal names the journals to read: leave out --node and --all-nodes"
@@ -159,16 +141,17 @@ internal sealed class WhyCommand(CommonOptions common)
 
     private Task<DiagnosisResult> DiagnoseAsync(EvidenceSource source, ParseResult parsed)
     {
-        var ns = common.Team?.Namespace ?? parsed.GetValue(_namespace) ?? parsed.GetValue(_context) ?? "default";
+        var scope = _namespaces.Read(parsed);
+        var ns = scope.Name;
         var (protocol, port) = (parsed.GetValue(_protocol) is { } name ? PacketDescription.ParseProtocol(name) : (PacketProtocol?)null, parsed.GetValue(_port));
         return (parsed.GetValue(_source), parsed.GetValue(_target)) switch
         {
-            (null, _) => parsed.GetValue(_allNamespaces) ? FailureSurvey.RunForClusterAsync(source) : FailureSurvey.RunForNamespaceAsync(source, ns),
+            (null, _) => scope.IsAll ? FailureSurvey.RunForClusterAsync(source) : FailureSurvey.RunForNamespaceAsync(source, ns),
             (var end, null) => FailureSurvey.RunForNameAsync(source, EndpointName.Parse(end, ns), protocol, port),
             // Connections to localhost have no path, and are among the pod's own failures.
             var (end, to) when EndpointName.Parse(to, ns).IsLocalhost => FailureSurvey.RunForNameAsync(source, EndpointName.Parse(end, ns), null, null),
             var (from, to) => ConnectionDiagnosis.DiagnoseAsync(
-                source, from, to, (ns, (common.Team?.Namespace ?? parsed.GetValue(_namespace)) is not null), protocol, port, parsed.GetValue(_established)),
+                source, from, to, (ns, scope.IsExplicit), protocol, port, parsed.GetValue(_established)),
         };
     }
 
@@ -177,7 +160,7 @@ internal sealed class WhyCommand(CommonOptions common)
     {
         if (parsed.GetValue(_source) is not { } from || parsed.GetValue(_target) is not { } to || !IsQualified(from))
             return null;
-        var isLocalName = from.Contains('/', StringComparison.Ordinal) && parsed.GetValue(_namespace) is null
+        var isLocalName = from.Contains('/', StringComparison.Ordinal) && !_namespaces.Read(parsed).IsExplicit
             && to.All(letter => char.IsAsciiLetterLower(letter) || char.IsAsciiDigit(letter) || letter == '-');
         return IsQualified(to) || isLocalName
             ? PacketDescription.Parse(from, to, parsed.GetValue(_protocol), parsed.GetValue(_port), parsed.GetValue(_established))

@@ -1,3 +1,4 @@
+using Fabric.CommandLine;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Policy;

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Fabric.CommandLine;
 using Fabric.CommandLine.Checks;
 using Fabric.FlowRecords;
 using Fabric.History;

@@ -16,8 +16,8 @@ internal sealed class FlowRecordCommands : ICommandSource, IBundleFile
         // A team (a namespace-scoped user) may use only the listed options.
         var observe = tree.AllowTeams(new ObserveCommand(tree.Common).Create(),
             ["--since", "--until", "--top", "--why", "--limit", "--node", "--all-nodes", .. TrafficFilter.Parameters.Select(name => $"--{name}")]);
-        tree.Add(CommandGroup.Connections, observe, ObserveCommand.Examples);
-        var suggest = tree.AllowTeams(new SuggestCommand(tree.Common).Create(), "--namespace", "--since", "--audit");
+        tree.Add(CommandGroup.Connections, tree.ListFirst(observe, rank: 20), ObserveCommand.Examples);
+        var suggest = tree.AllowTeams(new SuggestCommand(tree.Common).Create(), "--since", "--audit");
         tree.Root.Subcommands.Single(command => command.Name == "policy").Add(suggest);
         tree.SetExamples(suggest, SuggestCommand.Examples);
     }

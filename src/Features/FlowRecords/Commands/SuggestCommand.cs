@@ -13,10 +13,7 @@ namespace Fabric.FlowRecords;
 /// <summary><c>fabric policy suggest -n NAMESPACE</c>. For a team (a namespace-scoped user), it uses only the records that the team may see.</summary>
 internal sealed class SuggestCommand(CommonOptions common)
 {
-    private readonly Option<string> _namespace = new("--namespace", "-n")
-    {
-        Description = "The namespace whose workloads get policies", HelpName = "NAME", DefaultValueFactory = _ => "default",
-    };
+    private readonly NamespaceOptions _namespaces = new(common, NamespaceUse.Manifests);
 
     private readonly Option<string?> _since = new("--since")
     {
@@ -32,15 +29,16 @@ internal sealed class SuggestCommand(CommonOptions common)
     {
         var command = new Command("suggest", "Writes policies that allow a namespace's recorded traffic and nothing else. It changes nothing.")
         {
-            _namespace, _since, _audit,
+            _since, _audit,
         };
+        _namespaces.AddTo(command);
         command.SetAction(RunAsync);
         return command;
     }
 
     private async Task<int> RunAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
-        var ns = common.Team?.Namespace ?? parsed.GetValue(_namespace)!;
+        var ns = _namespaces.Read(parsed).Name;
         var query = new TrafficQuery(HistoryOptions.ParseTime(parsed, _since)!.Value, null, new TrafficFilter { Namespace = ns })
             { Limit = TrafficQuery.MaxLimit };
         using var agent = new AgentClient(parsed.GetValue(common.AdminSocket)!);

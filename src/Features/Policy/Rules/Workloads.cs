@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.RegularExpressions;
+using Fabric.CommandLine;
 using Fabric.Kubernetes.Pods;
 
 namespace Fabric.Policy;
@@ -7,9 +8,6 @@ namespace Fabric.Policy;
 /// <summary>Derives a pod's workload from the labels that Kubernetes' controllers give their pods.</summary>
 public static partial class Workloads
 {
-    /// <summary>Kubernetes generates suffixes and hashes without vowels, so that they form no words.</summary>
-    public const string SuffixAlphabet = "[bcdfghjklmnpqrstvwxz24-9]";
-
     /// <summary>Sets of labels that commonly identify a workload. The first set whose first label the pod has is used.</summary>
     private static readonly string[][] s_identityLabels =
     [
@@ -37,11 +35,7 @@ public static partial class Workloads
     }
 
     /// <summary>A pod's name without its generated suffix, for pods whose labels are unknown or hidden.</summary>
-    public static string FromPodName(string pod) => PodSuffix().Replace(pod, "");
-
-    [GeneratedRegex($@"-(((?<time>[23]\d{{7}}-(\d+-)?)|(?<hash>{SuffixAlphabet}{{6,10}}-)|(?<index>\d+-)|(?<plain>)){SuffixAlphabet}{{5}}|\d+)\z",
-        RegexOptions.ExplicitCapture)]
-    public static partial Regex PodSuffix();
+    public static string FromPodName(string pod) => PodNames.PodSuffix().Replace(pod, "");
 
     /// <returns><c>KEY=VALUE,…</c>; null if the pod has no stable label.</returns>
     public static string? SelectorOf(IReadOnlyDictionary<string, string> labels)

@@ -18,10 +18,7 @@ internal sealed class PolicyTestCommand(CommonOptions common)
         Description = "A policy that would be deleted: NAME, NAMESPACE/NAME, or KIND/NAMESPACE/NAME if several have the name",
         HelpName = "NAME",
     };
-    private readonly Option<string> _namespace = new("--namespace", "-n")
-    {
-        Description = "The namespace for policies that don't specify one", HelpName = "NAME", DefaultValueFactory = _ => "default",
-    };
+    private readonly NamespaceOptions _namespaces = new(common, NamespaceUse.Manifests);
 
     public static string[] Examples { get; } =
     [
@@ -42,7 +39,7 @@ internal sealed class PolicyTestCommand(CommonOptions common)
         var parsed = root.Parse(arguments);
         if (parsed.Errors.Count > 0 || parsed.GetValue(policy._files) is not { Length: > 0 } files)
             return null;
-        var ns = parsed.GetValue(policy._namespace)!;
+        var ns = policy._namespaces.Read(parsed).Name;
         var found = await PolicyTestInput.ReadAsync(files, ns, CancellationToken.None);
         return (
             [
@@ -62,15 +59,16 @@ internal sealed class PolicyTestCommand(CommonOptions common)
             Exit code {ExitCode.WouldBlock}: a connection would be cut. {ExitCode.Unreachable}: none is known to be, but records or names are missing.
             """)
         {
-            _files, _deleted, _namespace,
+            _files, _deleted,
         };
+        _namespaces.AddTo(test);
         test.SetAction(RunAsync);
         return test;
     }
 
     private async Task<int> RunAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
-        var (names, deleted, ns) = (parsed.GetValue(_files) ?? [], parsed.GetValue(_deleted) ?? [], common.Team?.Namespace ?? parsed.GetValue(_namespace)!);
+        var (names, deleted, ns) = (parsed.GetValue(_files) ?? [], parsed.GetValue(_deleted) ?? [], _namespaces.Read(parsed).Name);
         // A team (a namespace-scoped user) may not read files on the node.
         if (common.Team is not null && names is not ([] or ["-"]))
             throw new CommandException(ExitCode.Usage, "the files were not sent: write all options after kubectl fabric policy test");

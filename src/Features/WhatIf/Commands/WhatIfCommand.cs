@@ -33,10 +33,7 @@ internal sealed class WhatIfCommand(CommonOptions common)
 
     private readonly Option<string[]> _drained = new("--drain") { Description = "A node that would be drained", HelpName = "NODE" };
 
-    private readonly Option<string> _namespace = new("--namespace", "-n")
-    {
-        Description = "The namespace for objects that don't specify one", HelpName = "NAME", DefaultValueFactory = _ => "default",
-    };
+    private readonly NamespaceOptions _namespaces = new(common, NamespaceUse.Manifests);
 
     private readonly Option<string?> _since = new("--since")
     {
@@ -105,8 +102,9 @@ internal sealed class WhatIfCommand(CommonOptions common)
             Exit code {ExitCode.WouldBlock}: a connection would break. {ExitCode.Unreachable}: none is known to, but one is undecided or records are missing.
             """)
         {
-            _files, _base, _deleted, _drained, _namespace, _since, _accept, _failOn, _output, _recursive, _input,
+            _files, _base, _deleted, _drained, _since, _accept, _failOn, _output, _recursive, _input,
         };
+        _namespaces.AddTo(command);
         command.SetAction(RunAsync);
         return command;
     }
@@ -152,7 +150,7 @@ internal sealed class WhatIfCommand(CommonOptions common)
 
     private async Task<WhatIfInput> ReadInputAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
-        var (files, previous, ns) = (parsed.GetValue(_files) ?? [], parsed.GetValue(_base) ?? [], parsed.GetValue(_namespace)!);
+        var (files, previous, ns) = (parsed.GetValue(_files) ?? [], parsed.GetValue(_base) ?? [], _namespaces.Read(parsed).Name);
         var (deleted, drained) = (parsed.GetValue(_deleted) ?? [], parsed.GetValue(_drained) ?? []);
         if (files.Length == 0 && (previous.Length > 0 || deleted.Length + drained.Length == 0))
             throw new CommandException(ExitCode.Usage, "name the change: -f FILE, --delete KIND/NAME or --drain NODE. With --base, -f is required");

@@ -8,20 +8,13 @@ internal sealed class WhatIfCommands : ICommandSource, IKubectlCommand
     public void AddTo(CommandTree tree)
     {
         // Teams (namespace-scoped users) may run these commands with the listed options.
-        var whatIf = tree.AllowTeams(new WhatIfCommand(tree.Common).Create(), "--input", "--namespace", "--since", "--fail-on");
-        tree.Add(CommandGroup.Connections, whatIf, WhatIfCommand.Examples);
-        var test = tree.AllowTeams(new PolicyTestCommand(tree.Common).Create(), "--filename", "--delete", "--namespace");
+        var whatIf = tree.AllowTeams(new WhatIfCommand(tree.Common).Create(), "--input", "--since", "--fail-on");
+        tree.Add(CommandGroup.Connections, tree.ListFirst(whatIf, rank: 30), WhatIfCommand.Examples);
+        var test = tree.AllowTeams(new PolicyTestCommand(tree.Common).Create(), "--filename", "--delete");
         var policy = tree.Root.Subcommands.Single(command => command.Name == "policy");
         policy.Subcommands.Insert(0, test);
         tree.SetExamples(test, PolicyTestCommand.Examples);
         tree.SetExamples(policy, PolicyTestCommand.Examples[..1]);
-    }
-
-    public async Task<string[]> AddContextAsync(string[] arguments, Func<Task<string>> defaultNamespace)
-    {
-        var hasObjects = arguments is [WhatIfCommand.Name, ..] || arguments is ["policy", "test", ..]
-            && arguments.Any(word => word.StartsWith("-f", StringComparison.Ordinal) || word.StartsWith("--filename", StringComparison.Ordinal));
-        return hasObjects && PluginCommand.ParseNamespace(arguments) is null ? [.. arguments, "-n", await defaultNamespace()] : arguments;
     }
 
     public async Task<(string[] Arguments, byte[] Input)?> ReadLocalFilesAsync(string[] arguments) => arguments switch

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
+using Fabric.CommandLine;
 using Fabric.Diagnosis;
 using Fabric.Messages;
 

@@ -1,12 +1,11 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
-using Fabric.CommandLine;
 using Fabric.Messages;
 
-namespace Fabric.Diagnosis;
+namespace Fabric.CommandLine;
 
-/// <summary>The kind of object that a source or destination argument names.</summary>
-internal enum EndpointKind
+/// <summary>The kind of object that an argument names.</summary>
+public enum EndpointKind
 {
     /// <summary>A pod, or else a Service, or else a workload.</summary>
     Any,
@@ -23,10 +22,13 @@ internal enum EndpointKind
     Node,
 }
 
-/// <summary>A connection's source or destination, as the user wrote it.</summary>
+/// <summary>A pod, a workload, a Service, a node, an address or a DNS name, as the user wrote it. All commands parse their names here.</summary>
 /// <param name="Namespace">For a domain name, the namespace that the client searches first.</param>
-internal sealed partial record EndpointName(EndpointKind Kind, string Namespace, string Name)
+public sealed partial record EndpointName(EndpointKind Kind, string Namespace, string Name)
 {
+    /// <summary>The namespace of a name that matches in all namespaces.</summary>
+    public const string AnyNamespace = "*";
+
     public IpAddress? Address { get; private init; }
 
     public ushort? Port { get; private init; }
@@ -36,22 +38,31 @@ internal sealed partial record EndpointName(EndpointKind Kind, string Namespace,
 
     public bool IsLocalhost => KindPrefix is null && Name is "localhost" or "127.0.0.1" or "::1";
 
+    /// <summary>What the name can refer to.</summary>
+    public NameKinds PossibleKinds => Kind switch
+    {
+        EndpointKind.Any => NameKinds.Pods | NameKinds.Service,
+        EndpointKind.Address => NameKinds.Address,
+        EndpointKind.Domain => NameKinds.Domain,
+        EndpointKind.Pod => NameKinds.Pod,
+        EndpointKind.Service => NameKinds.Service,
+        EndpointKind.Node => NameKinds.Node,
+        _ => NameKinds.Workload,
+    };
+
     private bool IsUrl { get; init; }
 
     /// <exception cref="CommandException">The text has none of the accepted forms.</exception>
-    public static EndpointName Parse(string text, string ns)
-    {
-        if (IpAddress.TryParse(text, null, out var address))
-            return FromAddress(address, ns);
-        if (text.Contains("://", StringComparison.Ordinal))
-            return ParseUrl(text, ns) ?? throw Invalid(text);
-        var colon = text.LastIndexOf(':');
-        if (colon < 0)
-            return ParseName(text, ns) ?? throw Invalid(text);
-        var isPort = ushort.TryParse(text.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var port) && port > 0;
-        var host = ParseName(text[..colon], ns) ?? throw Invalid(text);
-        return isPort ? host with { Port = port } : throw new CommandException(ExitCode.Usage, $"the port in '{text}' is not a number from 1 to 65535");
-    }
+    public static EndpointName Parse(string text, string ns) =>
+        TryParse(text, ns) ?? throw new CommandException(ExitCode.Usage, $"'{text}' is not {NameKinds.Target.Describe()}");
+
+    /// <returns>Null if the text has none of the accepted forms.</returns>
+    /// <exception cref="CommandException">Only its port is invalid.</exception>
+    public static EndpointName? TryParse(string text, string ns) => ParseWithPort(text, ns, out var isPortValid) is var name && isPortValid
+        ? name
+        : throw new CommandException(ExitCode.Usage, $"the port in '{text}' is not a number from 1 to 65535");
+
+    public static bool IsValid(string text) => ParseWithPort(text, "", out var isPortValid) is not null && isPortValid;
 
     public static EndpointName FromAddress(IpAddress address, string ns = "") => new(EndpointKind.Address, ns, $"{address}") { Address = address };
 
@@ -68,6 +79,22 @@ internal sealed partial record EndpointName(EndpointKind Kind, string Namespace,
         EndpointKind.Node => $"node {Name}",
         _ => $"{Kind} {Namespace}/{Name}",
     };
+
+    private static EndpointName? ParseWithPort(string text, string ns, out bool isPortValid)
+    {
+        isPortValid = true;
+        if (IpAddress.TryParse(text, null, out var address))
+            return FromAddress(address, ns);
+        if (text.Contains("://", StringComparison.Ordinal))
+            return ParseUrl(text, ns);
+        var colon = text.LastIndexOf(':');
+        if (colon < 0)
+            return ParseName(text, ns);
+        if (ParseName(text[..colon], ns) is not { } host)
+            return null;
+        isPortValid = ushort.TryParse(text.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var port) && port > 0;
+        return host with { Port = port };
+    }
 
     private static EndpointName? ParseUrl(string text, string ns)
     {
@@ -113,9 +140,6 @@ internal sealed partial record EndpointName(EndpointKind Kind, string Namespace,
         _ => null,
     };
 
-    private static CommandException Invalid(string text) => new(ExitCode.Usage,
-        $"'{text}' is not a pod (shop/web-0), a workload (deploy/web), a Service (svc/db), a node (node/NAME), an address, a DNS name or a URL");
-
     [GeneratedRegex(@"\A[A-Za-z0-9_][A-Za-z0-9_.-]{0,252}\z")]
-    private static partial Regex NamePattern();
+    internal static partial Regex NamePattern();
 }

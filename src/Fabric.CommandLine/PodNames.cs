@@ -1,11 +1,13 @@
 using System.Text.RegularExpressions;
-using Fabric.Policy;
 
-namespace Fabric.Diagnosis;
+namespace Fabric.CommandLine;
 
 /// <summary>Infers a pod's workload from its generated name. Every journal has pod names, including those of deleted pods.</summary>
-internal static partial class PodNames
+public static partial class PodNames
 {
+    /// <summary>Kubernetes generates suffixes and hashes without vowels, so that they form no words.</summary>
+    private const string SuffixAlphabet = "[bcdfghjklmnpqrstvwxz24-9]";
+
     /// <summary>Kubernetes truncates a generated name's prefix to 58 characters, and then appends five random ones.</summary>
     private const int MaxPrefixLength = 58, SuffixLength = 5;
 
@@ -15,7 +17,7 @@ internal static partial class PodNames
         if (kind != EndpointKind.StatefulSet && pod.Length == MaxPrefixLength + SuffixLength && Math.Min(MaxPrefixLength, prefix.Length) is var kept
             && pod.StartsWith(prefix[..kept], StringComparison.Ordinal) && TruncatedSuffix().IsMatch(pod.AsSpan(kept)))
             return true;
-        return pod.StartsWith(prefix, StringComparison.Ordinal) && Workloads.PodSuffix().Match(pod, workload.Length) is { Success: true } end
+        return pod.StartsWith(prefix, StringComparison.Ordinal) && PodSuffix().Match(pod, workload.Length) is { Success: true } end
             && end.Index == workload.Length && kind switch
             {
                 EndpointKind.Deployment => end.Groups["hash"].Success,
@@ -27,6 +29,11 @@ internal static partial class PodNames
             };
     }
 
-    [GeneratedRegex($@"\A({Workloads.SuffixAlphabet}|\d){{5,15}}\z", RegexOptions.ExplicitCapture)]
+    /// <summary>What a controller appends to a workload's name.</summary>
+    [GeneratedRegex($@"-(((?<time>[23]\d{{7}}-(\d+-)?)|(?<hash>{SuffixAlphabet}{{6,10}}-)|(?<index>\d+-)|(?<plain>)){SuffixAlphabet}{{5}}|\d+)\z",
+        RegexOptions.ExplicitCapture)]
+    public static partial Regex PodSuffix();
+
+    [GeneratedRegex($@"\A({SuffixAlphabet}|\d){{5,15}}\z", RegexOptions.ExplicitCapture)]
     private static partial Regex TruncatedSuffix();
 }

@@ -1,9 +1,7 @@
 using Fabric.CommandLine;
-using Fabric.Diagnosis;
 
 namespace Fabric.Cli.Tests;
 
-[Trait("Feature", "diagnosis")]
 public sealed class EndpointNameTests
 {
     [Theory]
