@@ -4,7 +4,7 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Fabric.Lab;
 
-/// <summary>A certificate authority for one test: everything it issues is a PEM file in a folder and lasts a day.</summary>
+/// <summary>A certificate authority for one lab: everything it issues is a PEM file in a folder and lasts a year.</summary>
 public sealed class LabAuthority
 {
     private const string ServerAuth = "1.3.6.1.5.5.7.3.1";
@@ -26,7 +26,7 @@ public sealed class LabAuthority
         var request = new CertificateRequest("CN=fabric test authority", key, HashAlgorithmName.SHA256);
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(true, false, 0, true));
         request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign, true));
-        _authority = request.CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-1), DateTimeOffset.UtcNow.AddDays(1));
+        _authority = request.CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-1), DateTimeOffset.UtcNow.AddYears(1));
         File.WriteAllText(CaFile, _authority.ExportCertificatePem());
         File.WriteAllText(keyFile, key.ExportPkcs8PrivateKeyPem());
     }

@@ -9,7 +9,7 @@ internal static class LabContainerdFiles
 {
     internal const string PauseImage = "localhost/fab-pause:1";
 
-    private const string Busybox = "/bin/busybox";
+    internal const string Busybox = "/bin/busybox";
 
     private static readonly Lazy<string> s_snapshotter = new(ChooseSnapshotter);
 
@@ -53,15 +53,15 @@ internal static class LabContainerdFiles
 
     /// <summary>Writes an image with one program, which sleeps.</summary>
     internal static void WritePauseImage(string file) =>
-        WriteImage(file, PauseImage, """{"Entrypoint":["/busybox","sleep","infinity"]}""", ("busybox", File.OpenRead(Busybox)));
+        WriteImage(file, PauseImage, """{"Entrypoint":["/busybox","sleep","infinity"]}""", [FileEntry(("busybox", File.OpenRead(Busybox)))]);
 
     /// <summary>Writes an image of one layer as <c>docker save</c> does. It closes the files' streams.</summary>
     /// <param name="settings">The member <c>config</c> of its configuration.</param>
-    internal static void WriteImage(string file, string name, string settings, params (string Name, Stream Content)[] files)
+    internal static void WriteImage(string file, string name, string settings, IEnumerable<TarEntry> entries)
     {
         // Not in memory, whose pages are expensive in a guest.
         using var layer = File.Create($"{file}.layer", 1 << 20, FileOptions.DeleteOnClose);
-        Write(layer, files);
+        Write(layer, entries);
         layer.Position = 0;
         var digest = Convert.ToHexStringLower(SHA256.HashData(layer));
         layer.Position = 0;
@@ -71,9 +71,20 @@ internal static class LabContainerdFiles
             """;
         var manifest = $$"""[{"Config":"config.json","RepoTags":["{{name}}"],"Layers":["layer.tar"]}]""";
         using var image = File.Create(file);
-        Write(image, ("layer.tar", layer),
-            ("config.json", new MemoryStream(Encoding.UTF8.GetBytes(configuration))), ("manifest.json", new MemoryStream(Encoding.UTF8.GetBytes(manifest))));
+        (string, Stream)[] parts =
+        [
+            ("layer.tar", layer),
+            ("config.json", new MemoryStream(Encoding.UTF8.GetBytes(configuration))), ("manifest.json", new MemoryStream(Encoding.UTF8.GetBytes(manifest))),
+        ];
+        Write(image, parts.Select(FileEntry));
     }
+
+    /// <summary>A file that every user can read and run.</summary>
+    internal static TarEntry FileEntry((string Name, Stream Content) file) => new UstarTarEntry(TarEntryType.RegularFile, file.Name)
+    {
+        DataStream = file.Content,
+        Mode = UnixFileMode.UserRead | UnixFileMode.UserExecute | UnixFileMode.OtherRead | UnixFileMode.OtherExecute,
+    };
 
     private static string ChooseSnapshotter() => LabCommand.Run("unshare", "--mount", "sh", "-c", """
         folder=$(mktemp -d) && cd "$folder" && mkdir lower upper work root || exit 1
@@ -81,17 +92,13 @@ internal static class LabContainerdFiles
         rm -r "$folder"
         """).Trim();
 
-    private static void Write(Stream archive, params (string Name, Stream Content)[] files)
+    private static void Write(Stream archive, IEnumerable<TarEntry> entries)
     {
         using var writer = new TarWriter(archive, TarEntryFormat.Ustar, leaveOpen: true);
-        foreach (var (name, content) in files)
+        foreach (var entry in entries)
         {
-            writer.WriteEntry(new UstarTarEntry(TarEntryType.RegularFile, name)
-            {
-                DataStream = content,
-                Mode = UnixFileMode.UserRead | UnixFileMode.UserExecute | UnixFileMode.OtherRead | UnixFileMode.OtherExecute,
-            });
-            content.Dispose();
+            writer.WriteEntry(entry);
+            entry.DataStream?.Dispose();
         }
     }
 }

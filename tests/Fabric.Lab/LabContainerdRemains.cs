@@ -1,14 +1,19 @@
-using System.Globalization;
-
 namespace Fabric.Lab;
 
 /// <summary>
 /// Ends and removes what a containerd that is dead left behind: shims, the processes of its sandboxes, their mounts and cgroups.
 /// </summary>
 /// <remarks>All of it is known by containerd's folder, whose path or name is in each of them; so it works for another process's too.</remarks>
-internal static class LabContainerdRemains
+public static class LabContainerdRemains
 {
     private const string CgroupRoot = "/sys/fs/cgroup";
+
+    /// <summary>Removes the remains of every containerd of labs that had this temporary folder. The folders stay.</summary>
+    public static void RemoveAllIn(string temporary)
+    {
+        foreach (var folder in Directory.GetDirectories(temporary, $"{LabCleanup.Prefix}*-{LabContainerd.Label}"))
+            Remove(folder);
+    }
 
     /// <summary>The cgroup above those of all its sandboxes.</summary>
     internal static string CgroupOf(string folder) => "/" + Path.GetFileName(folder);
@@ -28,7 +33,7 @@ internal static class LabContainerdRemains
         foreach (var shim in Shims(folder))
         {
             // The shim is the parent of its containers' processes, and would become none's if it went first.
-            foreach (var child in ChildrenOf(shim))
+            foreach (var child in LabProcess.ChildrenOf(shim))
                 LabProcess.Kill(child);
             LabProcess.Kill(shim);
         }
@@ -40,8 +45,8 @@ internal static class LabContainerdRemains
     }
 
     /// <summary>The shims that are there, by pid.</summary>
-    internal static IEnumerable<int> Shims(string folder) => Processes().Where(pid =>
-        Read(pid, "cmdline") is { } line && line.Contains("containerd-shim", StringComparison.Ordinal)
+    internal static IEnumerable<int> Shims(string folder) => LabProcess.All().Where(pid =>
+        LabProcess.Read(pid, "cmdline") is { } line && line.Contains("containerd-shim", StringComparison.Ordinal)
         && line.Contains(folder + "/", StringComparison.Ordinal) && LabProcess.IsAlive(pid));
 
     /// <summary>Mounts inside the folder, the innermost first.</summary>
@@ -94,27 +99,4 @@ internal static class LabContainerdRemains
             return false;
         }
     }
-
-    private static IEnumerable<int> ChildrenOf(int parent) => Processes().Where(pid =>
-        // proc_pid_stat(5): "pid (comm) state ppid …"; comm may itself hold parentheses.
-        Read(pid, "stat") is { } stat && stat[(stat.LastIndexOf(')') + 2)..].Split(' ')[1] == Text(parent));
-
-    private static IEnumerable<int> Processes() => Directory.GetDirectories("/proc")
-        .Select(folder => int.TryParse(Path.GetFileName(folder), NumberStyles.None, CultureInfo.InvariantCulture, out var pid) ? pid : 0)
-        .Where(pid => pid > 0);
-
-    private static string? Read(int pid, string file)
-    {
-        try
-        {
-            return File.ReadAllText($"/proc/{Text(pid)}/{file}");
-        }
-        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
-        {
-            // It has ended meanwhile.
-            return null;
-        }
-    }
-
-    private static string Text(int pid) => pid.ToString(CultureInfo.InvariantCulture);
 }

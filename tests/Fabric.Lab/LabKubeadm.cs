@@ -15,13 +15,11 @@ public static class LabKubeadm
     /// <summary>Gives a node kube-proxy's image.</summary>
     public static void LoadKubeProxy(LabContainerd runtime)
     {
-        var (archive, image) = (Path.Combine(runtime.Folder, "kube-proxy.tar"), $"localhost/kube-proxy:{Version}");
         var proxy = Path.Combine(LabKubernetes.Assets, "kube-proxy");
         var libraries = LabCommand.Run("ldd", Nft).Split([' ', '\t', '\n']).Where(word => word.StartsWith('/'));
-        LabContainerdFiles.WriteImage(archive, image, """{"Env":["PATH=/usr/sbin"]}""",
-            [("usr/local/bin/kube-proxy", File.OpenRead(proxy)), .. libraries.Append(Nft).Select(file => (file[1..], (Stream)File.OpenRead(file)))]);
-        runtime.Import(archive, image);
-        File.Delete(archive);
+        (string, Stream)[] files =
+            [("usr/local/bin/kube-proxy", File.OpenRead(proxy)), .. libraries.Append(Nft).Select(file => (file[1..], (Stream)File.OpenRead(file)))];
+        LabImages.Load(runtime, $"localhost/kube-proxy:{Version}", """{"Env":["PATH=/usr/sbin"]}""", files.Select(LabContainerdFiles.FileEntry));
     }
 
     public static void InstallKubeProxy(LabKubernetes cluster, string clusterCidr)

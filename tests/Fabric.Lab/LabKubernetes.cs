@@ -15,6 +15,7 @@ public sealed partial class LabKubernetes : IDisposable
     private readonly LabAuthority _authority;
     private readonly IDisposable _cleanup;
     private readonly string _serviceCidrs;
+    private readonly string _adminToken = AdminToken;
     private readonly ReservedPort[] _ports = [new(), new(), new()];
     private readonly LabRemoteControl? _remote;
     private readonly int _etcdPort;
@@ -26,6 +27,9 @@ public sealed partial class LabKubernetes : IDisposable
     {
         _serviceCidrs = serviceCidrs ?? "10.96.0.0/16";
         _hasControllers = hasControllers;
+        // The admin of a cluster with kubelets can run anything as root, so other users of the machine must not know the token.
+        if (hasControllers)
+            _adminToken = RandomNumberGenerator.GetHexString(48);
         Folder = Path.Combine(Path.GetTempPath(), LabCleanup.UniqueName("kubernetes"));
         Directory.CreateDirectory(Folder);
         _cleanup = LabCleanup.Register(Remove);
@@ -34,7 +38,7 @@ public sealed partial class LabKubernetes : IDisposable
         string[] addresses = ["127.0.0.1", ServiceAddress, .. alsoAt is null ? Array.Empty<string>() : [alsoAt]];
         _authority.Issue("server", null, [.. addresses.Select(IPAddress.Parse)]);
         new LabAuthority(Directory.CreateDirectory(FrontProxyFolder).FullName).Issue("front-proxy-client");
-        File.WriteAllText(Path.Combine(Folder, "tokens.csv"), $"{AdminToken},root,1,system:masters\n{NobodyToken},nobody,2\n");
+        File.WriteAllText(Path.Combine(Folder, "tokens.csv"), $"{_adminToken},root,1,system:masters\n{NobodyToken},nobody,2\n");
         using var key = RSA.Create(2048);
         File.WriteAllText(ServiceAccountKey, key.ExportPkcs8PrivateKeyPem());
         Url = string.Create(CultureInfo.InvariantCulture, $"https://{alsoAt ?? "127.0.0.1"}:{Port}");
@@ -60,7 +64,7 @@ public sealed partial class LabKubernetes : IDisposable
             ? $"KUBEBUILDER_ASSETS={folder} lacks kube-apiserver or etcd"
             : null;
 
-    /// <summary>A bearer token of a user who may do everything.</summary>
+    /// <summary>A bearer token of a user who may do everything, in a cluster without controllers.</summary>
     public const string AdminToken = "lab-admin";
 
     /// <summary>A bearer token of user <c>nobody</c>, who may do nothing.</summary>
@@ -293,7 +297,7 @@ public sealed partial class LabKubernetes : IDisposable
     }
 
     /// <summary>One request as the admin. Polling with kubectl would take more processor time than the server's start.</summary>
-    private string Get(string path) => Send(new HttpRequestMessage(HttpMethod.Get, Local + path) { Headers = { Authorization = new("Bearer", AdminToken) } });
+    private string Get(string path) => Send(new HttpRequestMessage(HttpMethod.Get, Local + path) { Headers = { Authorization = new("Bearer", _adminToken) } });
 
     private string Send(HttpRequestMessage request)
     {

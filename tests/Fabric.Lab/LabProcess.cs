@@ -36,6 +36,28 @@ public static class LabProcess
         }
     }
 
+    /// <summary>The pids of all processes.</summary>
+    public static IEnumerable<int> All() => Directory.GetDirectories("/proc")
+        .Select(folder => int.TryParse(Path.GetFileName(folder), NumberStyles.None, CultureInfo.InvariantCulture, out var pid) ? pid : 0)
+        .Where(pid => pid > 0);
+
+    public static IEnumerable<int> ChildrenOf(int parent) => All().Where(pid =>
+        // proc_pid_stat(5): "pid (comm) state ppid …"; comm may itself hold parentheses.
+        Read(pid, "stat") is { } stat && stat[(stat.LastIndexOf(')') + 2)..].Split(' ')[1] == parent.ToString(CultureInfo.InvariantCulture));
+
+    /// <summary>A file of the process's folder in /proc; null if the process has ended.</summary>
+    public static string? Read(int pid, string file)
+    {
+        try
+        {
+            return File.ReadAllText(string.Create(CultureInfo.InvariantCulture, $"/proc/{pid}/{file}"));
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            return null;
+        }
+    }
+
     private static bool IsRunningThread(string folder)
     {
         try

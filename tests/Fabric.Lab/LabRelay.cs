@@ -39,6 +39,9 @@ public sealed class LabRelay : IAsyncDisposable
         _accepting = AcceptAsync();
     }
 
+    /// <summary>The port at which it listens; the kernel has chosen it if the given one was 0.</summary>
+    public int Port => ((IPEndPoint)_listener.LocalEndPoint!).Port;
+
     /// <summary>While down, connections are cut and new ones closed at once.</summary>
     public void SetDown(bool isDown)
     {
