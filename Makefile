@@ -40,8 +40,9 @@ SHARED := src/Fabric.Messages src/Fabric.Actors src/Fabric.Kubernetes src/Fabric
 PUBLISH := -c Release -v q --nologo $(TARGET) --no-self-contained -p:PublishDocumentationFiles=false \
   -p:AppHostRelativeDotNet=dotnet '-p:AppHostDotNetSearch="AppRelative;EnvironmentVariable;Global"'
 # The agent is native code, which takes minutes to compile. NATIVE=0 builds it sooner, for the .NET runtime, on which it is slower and larger.
-# make test chooses that by default.
-NATIVE ?= 1
+# make test and the playground choose that by default.
+PLAYGROUND := $(and $(K8S),$(KEEP))
+NATIVE ?= $(if $(PLAYGROUND),0,1)
 AGENT := $(if $(filter 0,$(NATIVE)),$(PUBLISH) -p:NativeAgent=false,-c Release -v q --nologo $(TARGET))
 
 .PHONY: help
@@ -169,7 +170,11 @@ $(DEMO): $(call sources,tests/Fabric.Demo tests/Fabric.Lab tests/Fabric.Kubernet
 DEMO_SHIPS = $(if $(KEEP),$(BINARIES),$(if $(KERNEL),out/fabric-cni out/fabric-node out/fabric))
 
 .PHONY: demo
-demo: ## Three nodes, nine pods, and what happens to them (K8S=1: as a Kubernetes cluster; KERNEL=1: dual stack on the kernel datapath; COMPAT=1: in other plugins' place; STORE=etcd; KEEP=1)
+demo: ## Three nodes, nine pods, and what happens to them (K8S=1 KEEP=1: the tutorial's playground; K8S=1: as a Kubernetes cluster; KERNEL=1: dual stack on the kernel datapath; COMPAT=1: in other plugins' place; STORE=etcd; KEEP=1: leave it running)
+ifneq ($(PLAYGROUND),)
+	$(if $(KERNEL)$(COMPAT)$(STORE),$(error K8S=1 KEEP=1 starts the playground, which takes none of KERNEL, COMPAT and STORE: leave them out))
+	@NATIVE=$(NATIVE) scripts/playground.sh
+else
 ifneq ($(DEMO_SHIPS),)
 	@$(MAKE) --no-print-directory -s node-deps $(DEMO_SHIPS) $(DEMO)
 else
@@ -182,13 +187,18 @@ ifneq ($(KERNEL),)
 else
 	@$(if $(DEMO_SHIPS),,LAB_PROGRAMS=out/demo) dotnet $(DEMO) $(if $(COMPAT),--compat,$(if $(K8S),--kubernetes,$(if $(KEEP),--keep) $(if $(STORE),--store=$(STORE))))
 endif
+endif
+
+# Not out/fabric-image.tar, which people push to their registries: this one may have the slower agent.
+out/playground-image.tar: $(BINARIES) $(wildcard scripts/*.sh)
+	@IMAGE=fabric:dev IMAGE_FILE=$@ $(STEP) 'building the image' scripts/image.sh
 
 .PHONY: upgrade
 upgrade: node-deps build ## Go from the agent of FROM=REVISION to this one and back, node by node under traffic
 	@scripts/upgrade.sh $(FROM)
 
 .PHONY: down
-down: ## Remove what a kept demo left
+down: ## Remove the playground, and what a kept demo left
 	@if [ ! -e $(DEMO) ]; then $(MAKE) --no-print-directory -s $(DEMO); fi
 	@dotnet $(DEMO) --down
 

@@ -66,10 +66,10 @@ blob() {
   printf '%s' "$digest"
 }
 
-# write_image NAME DESCRIPTION CONFIG: $root as the one layer of out/TITLE-image.tar. NAME is what a pod's specification calls it, and
+# write_image NAME DESCRIPTION CONFIG: $root as the one layer of out/TITLE-image.tar, or of $IMAGE_FILE. NAME is what a pod's specification calls it, and
 # CONFIG the image's configuration, the inside of a JSON object: "Env":…,"Entrypoint":….
 write_image() {
-  local name=$1 labels layout=$work/layout file=$out/$title-image.tar diff layer layer_size config config_size manifest manifest_size
+  local name=$1 labels layout=$work/layout file=${IMAGE_FILE:-$out/$title-image.tar} diff layer layer_size config config_size manifest manifest_size
   # A kubelet looks for a name without a registry under that of Docker Hub.
   case $name in
     */*) case ${name%%/*} in *.* | *:* | localhost) ;; *) name=docker.io/$name ;; esac ;;

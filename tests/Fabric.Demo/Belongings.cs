@@ -1,4 +1,3 @@
-using System.Globalization;
 using Fabric.Lab;
 
 namespace Fabric.Demo;
@@ -12,7 +11,7 @@ internal static class Belongings
 {
     private static readonly string[] Programs = ["fabric-node", "ovs-vswitchd", "ovsdb-server", "etcd"];
 
-    private static readonly TimeSpan EndWithin = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan EndWithin = TimeSpan.FromSeconds(60);
 
     /// <summary>Null if another demo holds the lock, which the kernel releases when its process ends.</summary>
     public static FileStream? TryLock()
@@ -31,11 +30,8 @@ internal static class Belongings
     /// <returns>How many things there were.</returns>
     public static int RemoveAll()
     {
-        var pids = Processes();
-        foreach (var pid in pids)
-            LabProcess.Kill(pid);
-        if (!SpinWait.SpinUntil(() => pids.TrueForAll(p => !LabProcess.IsAlive(p)), EndWithin))
-            throw new DemoException($"processes {string.Join(", ", pids.Where(LabProcess.IsAlive))} do not end");
+        var pids = LabProcess.All().Where(IsOurs).ToList();
+        Kill(pids);
         var namespaces = Namespaces();
         // Pods before nodes: the node's end of a pod's link goes with the pod's.
         foreach (var name in namespaces.OrderByDescending(n => n.Length))
@@ -46,34 +42,18 @@ internal static class Belongings
         return pids.Count + namespaces.Count + (folder ? 1 : 0);
     }
 
+    /// <summary>Kills the processes, and waits until they have ended.</summary>
+    public static void Kill(List<int> pids)
+    {
+        pids.ForEach(LabProcess.Kill);
+        if (!SpinWait.SpinUntil(() => pids.TrueForAll(p => !LabProcess.IsAlive(p)), EndWithin))
+            throw new DemoException($"processes {string.Join(", ", pids.Where(LabProcess.IsAlive))} do not end");
+    }
+
     public static List<string> Namespaces() => Directory.Exists(Places.NamespaceFolder)
         ? [.. Directory.GetFiles(Places.NamespaceFolder, Places.Prefix + "*").Select(f => Path.GetFileName(f))]
         : [];
 
-    private static List<int> Processes()
-    {
-        var found = new List<int>();
-        foreach (var folder in Directory.GetDirectories("/proc"))
-        {
-            if (int.TryParse(Path.GetFileName(folder), NumberStyles.None, CultureInfo.InvariantCulture, out var pid) && IsOurs(pid))
-                found.Add(pid);
-        }
-
-        return found;
-    }
-
-    private static bool IsOurs(int pid)
-    {
-        try
-        {
-            var words = File.ReadAllText($"/proc/{pid}/cmdline").Split('\0');
-            return Programs.Contains(Path.GetFileName(words[0]))
-                && words.Any(w => w.Contains(Places.Folder + "/", StringComparison.Ordinal));
-        }
-        catch (IOException)
-        {
-            // It ended while we looked.
-            return false;
-        }
-    }
+    private static bool IsOurs(int pid) => LabProcess.Read(pid, "cmdline")?.Split('\0') is { } words
+        && Programs.Contains(Path.GetFileName(words[0])) && words.Any(w => w.Contains(Places.Folder + "/", StringComparison.Ordinal));
 }

@@ -2,18 +2,21 @@ using System.Globalization;
 using System.Runtime.InteropServices;
 using System.Text;
 using Fabric.Demo;
+using Fabric.Demo.Playground;
 using Fabric.Lab;
 
 const string Usage = """
     Three nodes on one machine, nine pods, and what happens to them.
 
+      make demo K8S=1 KEEP=1
+                           leaves the playground running: a Kubernetes cluster with kubelets, a shop and the history server
       make demo            runs the demo and removes everything it made
       make demo K8S=1      the same as a Kubernetes cluster: containerd makes the pods, the API keeps the cluster's streams
       make demo COMPAT=1   configurations of ovs-cni, Linen, ovn4nfv, k-vswitch and Multus side by side in one cluster
       make demo KERNEL=1   dual stack, a policy and a Service on the kernel datapath, in a guest if this kernel lacks it
       make demo STORE=etcd keeps the cluster's streams in three members of etcd instead of a file
       make demo KEEP=1     leaves nodes and pods running, and says how to look around
-      make down            removes what a kept (or killed) demo left
+      make down            removes the playground, and what a kept (or killed) demo left
     """;
 
 CultureInfo.CurrentCulture = CultureInfo.InvariantCulture;
@@ -21,13 +24,22 @@ Console.OutputEncoding = new UTF8Encoding(false);
 // Agents and commands would heed what somebody has set to look around in a demo that was kept, or for an agent of this machine.
 foreach (var name in Environment.GetEnvironmentVariables().Keys.Cast<string>().Where(n => n.StartsWith("FABRIC_", StringComparison.Ordinal)))
     Environment.SetEnvironmentVariable(name, null);
+if (args is [NodeCommand.Option, var socket, .. var words])
+    return await NodeCommand.RunAsync(socket, words);
+if (args is [Supervisor.Option, var folder])
+    return await new Supervisor(new PlaygroundFolder(folder), new Report(Console.Out)).RunAsync();
+var report = new Report(Console.Out);
+var playground = new Launcher(PlaygroundFolder.Default, report);
+if (args is ["--has-playground"])
+    return playground.IsRunning ? 0 : 1;
+var isPlayground = args is ["--kubernetes", "--keep"];
 var keep = args.Contains("--keep");
 var down = args is ["down" or "--down"];
 var store = Store.File;
 var isKubernetes = args is ["--kubernetes"];
 var isCompat = args is ["--compat"];
 var isKernel = args is ["--kernel"];
-if (!down && !isKubernetes && !isCompat && !isKernel && !args.All(a => a == "--keep" || Store.TryParse(a, out store)))
+if (!down && !isPlayground && !isKubernetes && !isCompat && !isKernel && !args.All(a => a == "--keep" || Store.TryParse(a, out store)))
 {
     Console.Error.WriteLine(Usage);
     return args is ["--help" or "-h"] ? 0 : 2;
@@ -60,13 +72,15 @@ if (only is null)
     return 1;
 }
 
-var report = new Report(Console.Out);
 if (down)
 {
-    var removed = Belongings.RemoveAll();
-    report.Line(removed == 0 ? "There is nothing of the demo here." : "Everything of the demo is removed.");
+    var hadPlayground = await playground.RemoveAsync();
+    var hadDemo = Belongings.RemoveAll() > 0;
+    report.Line(hadPlayground || hadDemo ? "Everything of the demo is removed." : "There is nothing of the demo here.");
     return 0;
 }
+if (isPlayground)
+    return await playground.StartAsync(stop.Token);
 
 var code = 1;
 try
