@@ -40,7 +40,7 @@ internal sealed class ReplayedJournals(EvidenceSource source) : IAsyncDisposable
             var (since, until) = (index == 0 ? source.Range.Since : start, index + 1 < starts.Count ? starts[index + 1] : source.Range.Until);
             // The last state of a dead node has pods whose addresses other nodes' pods may have by now.
             var histories = HistoriesAt(start).Where(node => !(source.GivenUpAt(node.Key) <= since)).Select(node => node.Value);
-            foreach (var (packet, part) in await RuleReplay.RunAsync(histories, packets, since, until, source.Cancellation))
+            foreach (var (packet, part) in await PacketReplay.ListOutcomesAsync(histories, packets, since, until, source.Cancellation))
                 results[packet] = [.. results.GetValueOrDefault(packet, []), part[0] with { From = start }, .. part[1..]];
         }
 

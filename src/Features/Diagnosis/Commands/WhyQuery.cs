@@ -31,7 +31,7 @@ internal sealed class WhyQuery
         since = await ClampToRetainedAsync(since, journals.Histories, cancellationToken);
         if (until?.Time < since.Time || until?.Ordering < since.Ordering)
             throw new CommandException(ExitCode.Usage, $"the time range from {since} to {until} is empty: name a later end");
-        return new WhyQuery(await VerdictReplay.BuildHistoryAsync(journals.Histories, packet, since, cancellationToken, until, progress), since);
+        return new WhyQuery(await PacketReplay.BuildHistoryAsync(journals.Histories, packet, since, cancellationToken, until, progress), since);
     }
 
     /// <summary>Whether the flows ever forwarded the packet to a pod, through a Service, or towards this address.</summary>

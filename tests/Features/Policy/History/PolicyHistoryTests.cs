@@ -133,7 +133,7 @@ public sealed class PolicyHistoryTests : IAsyncLifetime
         await using var history = await NodeHistory.OpenAsync(_node.Path, s_none);
         var since = new EventBound(null, _open);
 
-        var story = await VerdictReplay.BuildHistoryAsync([history], Question("default/cache", "default/db", 5432), since, s_none);
+        var story = await PacketReplay.BuildHistoryAsync([history], Question("default/cache", "default/db", 5432), since, s_none);
         var answer = await WhyReport.BuildAsync(story, since, new Dictionary<VerdictFlip, bool>(), s_none);
 
         var flip = Assert.Single(answer.Flips);

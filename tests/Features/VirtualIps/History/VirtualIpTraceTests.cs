@@ -92,7 +92,7 @@ public sealed class VirtualIpTraceTests : IAsyncLifetime
         await using var here = await NodeHistory.OpenAsync(_a.Path, default);
         await using var there = await NodeHistory.OpenAsync(_b.Path, default);
 
-        var story = await VerdictReplay.BuildHistoryAsync([here, there], Question, new EventBound(null, _placed), default);
+        var story = await PacketReplay.BuildHistoryAsync([here, there], Question, new EventBound(null, _placed), default);
 
         Assert.True(story.First.IsAnswered, $"{story.First}");
         var flip = Assert.Single(story.Flips);

@@ -4,7 +4,7 @@ using Fabric.Messages.Tests;
 namespace Fabric.History.Tests;
 
 /// <summary>Injects a fault among random unrelated events, and expects the replay to identify it.</summary>
-public sealed class VerdictReplayTests
+public sealed class PacketReplayTests
 {
     private const int Histories = 100;
 
@@ -78,6 +78,24 @@ public sealed class VerdictReplayTests
         Assert.True(verdicts.Last.IsAnswered, verdicts.Last.ToString());
     }
 
+    [Fact]
+    public async Task A_new_reason_for_a_failure_is_a_new_outcome_but_no_new_verdict()
+    {
+        await using var cluster = await TestCluster.MakeAsync(new Random(9));
+        await cluster.ClientNode.DriftAsync(repaired: true, TestCluster.ForeignFlow);
+        var first = await cluster.BreakAsync(Fault.ForeignFlowOnServerNode);
+        await cluster.AddChurnAsync(5);
+        var second = await cluster.BreakAsync(Fault.ForeignFlowOnClientNode);
+
+        var verdicts = await cluster.ReplayAsync();
+        var outcomes = await cluster.ListOutcomesAsync(TestCluster.ToServer, TestCluster.ToItself, TestCluster.ToServer);
+
+        Assert.Equal([first], verdicts.Flips.Where(flip => !flip.WasTransient).Select(CauseOf));
+        Assert.Equal([first, second], outcomes[TestCluster.ToServer].Skip(1).Select(outcome => CauseOf(outcome.Flip!)));
+        Assert.Equal(verdicts.Last.ToString(), outcomes[TestCluster.ToServer][^1].Exchange.ToString());
+        Assert.Null(Assert.Single(outcomes[TestCluster.ToItself]).Flip);
+    }
+
     /// <summary>The injected event: the cause of a flow change, or a drift event itself, which has no recorded cause.</summary>
     private static Causation CauseOf(VerdictFlip flip) =>
         flip.Event.Envelope.Causation ?? new Causation(flip.Event.Envelope.Stream, flip.Event.Envelope.SequenceNr);
@@ -92,6 +110,10 @@ public sealed class VerdictReplayTests
 
         private readonly List<(WrittenNode Node, string Pod)> _others = [];
         private int _pods;
+
+        public static PacketQuery ToServer { get; } = new(new PacketEndpoint(Client, null), new PacketEndpoint(Server, null), PacketProtocol.Tcp, 80, false);
+
+        public static PacketQuery ToItself { get; } = ToServer with { Target = ToServer.Source };
 
         public WrittenNode ClientNode => nodes[0];
 
@@ -162,15 +184,20 @@ public sealed class VerdictReplayTests
             _ => ServerNode.DriftAsync(repaired: false),
         };
 
-        public async Task<VerdictHistory> ReplayAsync()
+        public Task<VerdictHistory> ReplayAsync() =>
+            ReadAsync(histories => PacketReplay.BuildHistoryAsync(histories, ToServer, new EventBound(null, _began), default));
+
+        public Task<Dictionary<PacketQuery, List<ReplayedOutcome>>> ListOutcomesAsync(params PacketQuery[] packets) =>
+            ReadAsync(histories => PacketReplay.ListOutcomesAsync(histories, packets, _began, null, default));
+
+        private async Task<T> ReadAsync<T>(Func<List<NodeHistory>, Task<T>> read)
         {
             var histories = new List<NodeHistory>();
             foreach (var node in nodes)
                 histories.Add(await NodeHistory.OpenAsync(node.Path, default));
             try
             {
-                var query = new PacketQuery(new PacketEndpoint(Client, null), new PacketEndpoint(Server, null), PacketProtocol.Tcp, 80, false);
-                return await VerdictReplay.BuildHistoryAsync(histories, query, new EventBound(null, _began), default);
+                return await read(histories);
             }
             finally
             {
