@@ -25,20 +25,15 @@ var root = new RootCommand(
     + "the environment, which overrides the file.\n\n"
     + "Example:\n  fabric-node --node-name a --cluster-store sqlite:/var/lib/fabric/cluster.db --underlay-address 192.0.2.10");
 root.Options.Add(config);
-var flags = new Dictionary<string, Option<string?>>();
 foreach (var spec in NodeOptionSpecs.All)
 {
     var defaultText = spec.DefaultText ?? (spec.Default is { Length: > 0 } text ? text : "none");
-    flags[spec.Name] = new Option<string?>(spec.Flag)
-    {
-        Description = $"{spec.Help} [default: {defaultText}]", HelpName = spec.Value,
-    };
-    root.Options.Add(flags[spec.Name]);
+    root.Options.Add(new Option<string?>(spec.Flag) { Description = $"{spec.Help} [default: {defaultText}]", HelpName = spec.Value });
 }
 root.SetAction(async (parsed, cancellationToken) =>
 {
     var errors = new List<string>();
-    var raw = RawOptions.Read(parsed, flags, parsed.GetValue(config), errors, refusesUnknown: true);
+    var raw = RawOptions.Read(parsed, errors, refusesUnknown: true);
     NodeOptions? options;
     try
     {

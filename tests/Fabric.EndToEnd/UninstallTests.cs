@@ -1,3 +1,4 @@
+using Fabric.Agent.Options;
 using Fabric.Lab;
 using Fabric.Messages.Cni;
 
@@ -101,6 +102,34 @@ public sealed class UninstallTests(UninstallLab lab) : IClassFixture<UninstallLa
         }
         Assert.Contains("bridge br-fabric removed", node.Namespace.Run(command, environment), StringComparison.Ordinal);
         Assert.False(Directory.Exists(node.Options["state-dir"]));
+    });
+
+    [SkippableTheory]
+    [InlineData("flags")]
+    [InlineData("flags before the command")]
+    [InlineData("environment")]
+    [InlineData("file")]
+    public Task It_takes_every_option_of_the_agent(string source) => lab.TestAsync(async () =>
+    {
+        using var node = NewNode();
+        node.Options["bgp-dir"] = Directory.CreateDirectory(At(node, "frr")).FullName;
+        await node.StartAsync();
+        node.Agent!.Terminate();
+        var options = NodeOptionSpecs.All.ToDictionary(spec => spec, spec => node.Options.GetValueOrDefault(spec.Name) ?? spec.Default ?? "unused");
+        string[] flags = [.. options.SelectMany(option => (string[])[option.Key.Flag, option.Value])];
+        var file = At(node, "fabric.yaml");
+        await File.WriteAllLinesAsync(file, options.Select(option => $"{option.Key.Name}: '{option.Value}'"));
+
+        var said = source switch
+        {
+            "flags" => node.Namespace.Run([Shipped.Agent, "uninstall", .. flags]),
+            "flags before the command" => node.Namespace.Run([Shipped.Agent, .. flags, "uninstall"]),
+            "environment" => node.Namespace.Run([Shipped.Agent, "uninstall"], options.ToDictionary(option => option.Key.Variable, option => option.Value)),
+            _ => node.Namespace.Run(Shipped.Agent, "--config", file, "uninstall"),
+        };
+
+        Assert.Contains("bridge br-fabric removed", said, StringComparison.Ordinal);
+        Assert.DoesNotContain([node.Options["state-dir"], node.Options["bgp-dir"]], Directory.Exists);
     });
 
     private EndToEndNode NewNode()

@@ -18,7 +18,8 @@ public static class NodeOptionSpecs
         new("journal-retention", "TIME", "How long the journal keeps events.", "7d"),
         new("journal-size", "SIZE", "The size above which the journal drops its oldest events early.", "512MiB"),
         new("cluster-store", "URI",
-            "The store that all nodes of the cluster share: sqlite:PATH, etcd://HOST:PORT[,…] or kubernetes:.", "sqlite:/var/lib/fabric/cluster.db"),
+            "The store that all nodes of the cluster share: sqlite:PATH, etcd://HOST:PORT[,…] or kubernetes:.", "sqlite:/var/lib/fabric/cluster.db")
+            { IsForUninstall = true },
         new("cluster-name", "NAME", "The name of the cluster and of its default network. It keeps clusters in one store apart.", "default"),
         new("cluster-cidr", "CIDR[,CIDR6]|auto", "The CIDR of all pod addresses, fixed at the cluster's first start. auto reads it from Kubernetes.",
             "10.244.0.0/16"),
@@ -81,7 +82,7 @@ public static class NodeOptionSpecs
 /// </param>
 public sealed record OptionSpec(string Name, string Value, string Help, string? Default, string? DefaultText = null)
 {
-    /// <summary>Whether <c>fabric-node uninstall</c> also accepts the option.</summary>
+    /// <summary>Whether <c>fabric-node uninstall</c> uses the option, and lists it in its help. It accepts and ignores the others.</summary>
     public bool IsForUninstall { get; init; }
 
     public string Flag => $"--{Name}";

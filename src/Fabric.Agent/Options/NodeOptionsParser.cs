@@ -19,10 +19,10 @@ public sealed class NodeOptionsParser(RawOptions raw, ICollection<string> errors
     {
         var overlay = Overlay();
         var clusterCidrs = _values.Cidrs("cluster-cidr", required: true);
-        var store = ClusterStore();
+        var store = _values.ClusterStore();
         var options = new NodeOptions
         {
-            NodeName = NodeName(hostName),
+            NodeName = _values.NodeName(hostName),
             StateDir = _values.AbsolutePath("state-dir"),
             ClusterStore = store,
             ClusterName = ClusterName(),
@@ -79,7 +79,7 @@ public sealed class NodeOptionsParser(RawOptions raw, ICollection<string> errors
     {
         var errors = new List<string>();
         var parser = new NodeOptionsParser(raw, errors);
-        var apiTarget = parser.Kubernetes(parser.ClusterStore());
+        var apiTarget = parser.Kubernetes(parser._values.ClusterStore());
         return errors.Count == 0 ? apiTarget : null;
     }
 
@@ -159,24 +159,6 @@ public sealed class NodeOptionsParser(RawOptions raw, ICollection<string> errors
     }
 
     private string? Directory(string name) => raw.Text(name) is { Length: > 0 } ? _values.AbsolutePath(name) : null;
-
-    private NodeName NodeName(string hostName)
-    {
-        var text = raw.Text("node-name") ?? hostName.ToLowerInvariant();
-        if (Messages.NodeName.Validate(text) is not { } fault)
-            return new NodeName(text);
-        errors.Add($"{raw.Source("node-name")}: {fault}");
-        return new NodeName("invalid");
-    }
-
-    private ClusterStoreUri ClusterStore()
-    {
-        var text = raw.Text("cluster-store")!;
-        if (ClusterStoreUri.TryParse(text, out var uri, out var fault))
-            return uri;
-        errors.Add($"{raw.Source("cluster-store")}: {fault}");
-        return new ClusterStoreUri.Sqlite("");
-    }
 
     private string ClusterName()
     {

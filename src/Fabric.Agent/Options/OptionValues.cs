@@ -4,6 +4,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using Fabric.Actors;
+using Fabric.Cluster;
 using Fabric.Messages;
 
 namespace Fabric.Agent.Options;
@@ -79,6 +80,25 @@ public sealed class OptionValues(RawOptions raw, ICollection<string> errors)
             return new InterfaceName(text);
         errors.Add($"{raw.Source(name)}: {fault}");
         return new InterfaceName("invalid");
+    }
+
+    /// <param name="hostName">The node's name if the options do not give one.</param>
+    public NodeName NodeName(string hostName)
+    {
+        var text = raw.Text("node-name") ?? hostName.ToLowerInvariant();
+        if (Messages.NodeName.Validate(text) is not { } fault)
+            return new NodeName(text);
+        errors.Add($"{raw.Source("node-name")}: {fault}");
+        return new NodeName("invalid");
+    }
+
+    public ClusterStoreUri ClusterStore()
+    {
+        var text = raw.Text("cluster-store")!;
+        if (ClusterStoreUri.TryParse(text, out var uri, out var fault))
+            return uri;
+        errors.Add($"{raw.Source("cluster-store")}: {fault}");
+        return new ClusterStoreUri.Sqlite("");
     }
 
     public string AbsolutePath(string name)

@@ -1,5 +1,6 @@
 using System.Collections;
 using System.CommandLine;
+using System.CommandLine.Parsing;
 
 namespace Fabric.Agent.Options;
 
@@ -9,14 +10,18 @@ public sealed class RawOptions
     private readonly Dictionary<string, (string Text, string Source, bool IsDefault)> _values = new(StringComparer.Ordinal);
 
     /// <summary>Reads the command line, this process's environment, and the YAML file that either names.</summary>
-    /// <param name="flags">Keyed by option name.</param>
     /// <param name="errors">Receives a message for a file that can't be read and, with <paramref name="refusesUnknown"/>, for each unknown key.</param>
-    public static RawOptions Read(
-        ParseResult parsed, IReadOnlyDictionary<string, Option<string?>> flags, string? file, ICollection<string> errors, bool refusesUnknown)
+    public static RawOptions Read(ParseResult parsed, ICollection<string> errors, bool refusesUnknown)
     {
         var environment = Environment.GetEnvironmentVariables().Cast<DictionaryEntry>().ToDictionary(e => (string)e.Key, e => (string)e.Value!);
-        var flagValues = flags.Where(f => parsed.GetValue(f.Value) is not null).ToDictionary(f => f.Key, f => parsed.GetValue(f.Value)!);
-        file ??= environment.GetValueOrDefault("FABRIC_CONFIG");
+        var flagValues = new Dictionary<string, string>(StringComparer.Ordinal);
+        // The parser gives the flags before a subcommand's name to the root command. They count too, unless the subcommand repeats them.
+        foreach (var flag in parsed.RootCommandResult.Children.Concat(parsed.CommandResult.Children).OfType<OptionResult>())
+        {
+            if (flag.Tokens is [.., var value])
+                flagValues[flag.Option.Name.TrimStart('-')] = value.Value;
+        }
+        var file = flagValues.GetValueOrDefault("config") ?? environment.GetValueOrDefault("FABRIC_CONFIG");
         var yaml = file is null ? new Dictionary<string, string>() : YamlOptions.Read(file, errors);
         return Merge(flagValues, environment, yaml, file ?? "", refusesUnknown ? errors : []);
     }

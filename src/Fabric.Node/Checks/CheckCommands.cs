@@ -108,7 +108,7 @@ public sealed class CheckCommands(string version, TimeProvider time)
     private NodeOptions? ReadOptions(ParseResult parsed, out RawOptions raw)
     {
         var errors = new List<string>();
-        raw = RawOptions.Read(parsed, new Dictionary<string, Option<string?>>(), parsed.GetValue(_config), errors, refusesUnknown: true);
+        raw = RawOptions.Read(parsed, errors, refusesUnknown: true);
         var options = new NodeOptionsParser(raw, errors).Parse(Environment.MachineName);
         errors.ForEach(error => TextOutput.Stderr.WriteLine($"fabric-node: {error}"));
         return options;

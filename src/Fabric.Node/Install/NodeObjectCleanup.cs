@@ -13,12 +13,12 @@ internal sealed class NodeObjectCleanup(KubernetesTarget target, NodeName node, 
 
     public void Dispose() => _api?.Dispose();
 
-    /// <exception cref="KubernetesException">The API refuses, or does not answer.</exception>
+    /// <exception cref="IOException">The API can't be located, refuses, or does not answer.</exception>
     public async Task RemoveAsync(Action<string> report, CancellationToken cancellationToken)
     {
-        var api = _api ??= KubernetesApi.Open(target, time, Random.Shared.NextDouble);
         try
         {
+            var api = _api ??= KubernetesApi.Open(target, time, Random.Shared.NextDouble);
             if (await NodeObjectReconciler.RemoveConditionAsync(api, node, cancellationToken))
                 report($"condition NetworkUnavailable of Node {node} removed");
             foreach (var feature in features)
@@ -27,6 +27,10 @@ internal sealed class NodeObjectCleanup(KubernetesTarget target, NodeName node, 
         catch (KubernetesException e) when (e.Fault is ApiFault.NotFound)
         {
             // The Node object has been deleted.
+        }
+        catch (KubernetesException e)
+        {
+            throw new IOException($"Node {node} can't be cleaned: {e.Message}. Pass a kubeconfig's path as --kubernetes, or off to leave the Node as it is", e);
         }
     }
 }

@@ -1,13 +1,10 @@
 using System.CommandLine;
-using System.Net;
 using System.Runtime.InteropServices;
 using Fabric.Agent.Features;
 using Fabric.Agent.Options;
 using Fabric.CommandLine.Output;
-using Fabric.Kubernetes;
 using Fabric.Linux;
 using Fabric.Linux.Netlink;
-using Fabric.Messages;
 using Fabric.Messages.Cni;
 
 namespace Fabric.Node.Install;
@@ -20,41 +17,41 @@ internal static class UninstallCommand
     /// <summary>Defines the command.</summary>
     public static Command Create(TimeProvider time)
     {
-        var shared = NodeOptionSpecs.All.Where(spec => spec.IsForUninstall).ToDictionary(spec => spec.Name, CreateSharedOption);
         var config = new Option<string?>("--config") { Description = "The agent's YAML file with options (FABRIC_CONFIG).", HelpName = "PATH" };
         var force = new Option<bool>("--force") { Description = "Continue although pods are attached. They lose their network." };
-        var stay = new Option<bool>(
-            "--stay") { Description = "Retry until everything is removed, then wait for SIGTERM, so that a DaemonSet does not restart it." };
-        var health = new Option<string>("--health-address")
+        var stay = new Option<bool>("--stay")
         {
-            Description = "With --stay: the address that answers GET /uninstalled, with 200 once nothing is left.", HelpName = "HOST:PORT|off",
-            DefaultValueFactory = _ => "off",
+            Description = "Retry until everything is removed, then wait for SIGTERM, so that a DaemonSet does not restart it.",
         };
-        health.Validators.Add(result =>
+        var command = new Command("uninstall",
+            """
+            Removes everything that the agent has installed on this host, and reports each removal.
+
+            It refuses while an agent runs or pods are attached. It leaves Open vSwitch itself, other bridges, and files that have been edited.
+
+            It accepts all of the agent's options, as flags, environment variables or a YAML file. It uses those below, and ignores the others.
+
+            Examples:
+              fabric-node uninstall --config /etc/fabric/fabric.yaml
+              fabric-node uninstall --state-dir /var/lib/fabric
+            """)
         {
-            if (result.GetValue(health) is { } text and not "off" && !IPEndPoint.TryParse(text, out _))
-                result.AddError($"--health-address: '{text}' must be an address with a port, such as 127.0.0.1:9440, or off");
-        });
-        var command = new Command("uninstall", "Removes everything that the agent has installed on this host, and reports each removal.\n\n"
-            + "It refuses while an agent runs or pods are attached. It leaves Open vSwitch itself, other bridges, and files that have been edited.\n\n"
-            + "Options shared with the agent are read from the same environment variables and YAML file.\n\n"
-            + "Example:\n  fabric-node uninstall --state-dir /var/lib/fabric")
-        {
-            config, force, stay, health,
+            config, force, stay,
         };
-        foreach (var option in shared.Values)
-            command.Add(option);
+        foreach (var spec in NodeOptionSpecs.All)
+            command.Add(CreateAgentOption(spec));
         command.SetAction(async (parsed, cancellationToken) =>
         {
             var errors = new List<string>();
-            var raw = RawOptions.Read(parsed, shared, parsed.GetValue(config), errors, refusesUnknown: false);
-            HostCleanup[] features = [.. AgentFeature.All.Select(feature => feature.CleanupOf(raw))];
-            using var nodeCleanup = CreateNodeCleanup(raw, features, errors, time);
-            if (!raw.Text("ovs-db")!.StartsWith("unix:/", StringComparison.Ordinal))
-                errors.Add($"{raw.Source("ovs-db")}: '{raw.Text("ovs-db")}' must be unix: and the absolute path of a socket");
+            var raw = RawOptions.Read(parsed, errors, refusesUnknown: false);
+            var options = UninstallOptions.Parse(new OptionValues(raw, errors), Environment.MachineName, parsed.GetValue(stay));
             errors.ForEach(error => TextOutput.Stderr.WriteLine($"fabric-node: {error}"));
             if (errors.Count > 0)
                 return 2;
+            HostCleanup[] features = [.. AgentFeature.All.Select(feature => feature.CleanupOf(raw))];
+            // A feature may need the journal to find the API server, so the journal is removed last.
+            using var nodeCleanup = options.NodeObject is var (api, node)
+                ? new NodeObjectCleanup(IStartStep.LocateApi(api, raw, time), node, features, time) : null;
             Uninstallation CreateUninstallation(Action<string> report) => new(raw.Text("state-dir")!, [raw.Text("cni-socket")!, raw.Text("admin-socket")!],
                 DeferredDel.DirectoryOf(raw.Text("cni-socket")!), raw.Text("ovs-db")!, new Sysctl(raw.Text("sysctl-dir")!), features, time, report)
             {
@@ -65,7 +62,7 @@ internal static class UninstallCommand
                 return await TryAsync(CreateUninstallation(TextOutput.Stdout.WriteLine), parsed.GetValue(force),
                     m => TextOutput.Stderr.WriteLine($"fabric-node: {m}"), cancellationToken) ? 0 : 1;
             }
-            await using var probe = IPEndPoint.TryParse(parsed.GetValue(health)!, out var address) ? new UninstallationProbe(address) : null;
+            await using var probe = options.ProbeAddress is { } address ? new UninstallationProbe(address) : null;
             return await RetryThenWaitAsync(CreateUninstallation, parsed.GetValue(force), probe, time, cancellationToken);
         });
         return command;
@@ -123,30 +120,15 @@ internal static class UninstallCommand
         }
     }
 
-    private static KubernetesTarget? ParseKubernetesTarget(string text) => text switch
+    private static Option<string?> CreateAgentOption(OptionSpec spec)
     {
-        "off" or "auto" => null,
-        "in-cluster" => new KubernetesTarget(),
-        _ => new KubernetesTarget(Kubeconfig: text),
-    };
-
-    private static NodeObjectCleanup? CreateNodeCleanup(RawOptions raw, HostCleanup[] features, List<string> errors, TimeProvider time)
-    {
-        if (ParseKubernetesTarget(raw.Text("kubernetes")!) is not { } target)
-            return null;
-        var name = raw.Text("node-name") ?? Environment.MachineName;
-        if (NodeName.Validate(name) is { } fault)
+        var (help, defaultText) = (spec.Help, spec.DefaultText ?? spec.Default);
+        var isProbeAddress = spec.Name == UninstallOptions.ProbeOption;
+        if (isProbeAddress)
+            (help, defaultText) = ("With --stay: the address that answers GET /uninstalled, with 200 once nothing is left.", "off");
+        return new Option<string?>(spec.Flag)
         {
-            errors.Add($"{raw.Source("node-name")} '{name}': {fault}");
-            return null;
-        }
-        // A feature may need the journal to find the API server, so the journal is removed last.
-        return new NodeObjectCleanup(IStartStep.LocateApi(target, raw, time), new NodeName(name), features, time);
-    }
-
-    private static Option<string?> CreateSharedOption(OptionSpec spec)
-    {
-        var defaultText = spec.Name == "kubernetes" ? "off" : spec.DefaultText ?? spec.Default;
-        return new Option<string?>(spec.Flag) { Description = $"Same as for the agent: {spec.Help} [default: {defaultText}]", HelpName = spec.Value };
+            Description = $"{help} [default: {defaultText}]", HelpName = spec.Value, Hidden = !spec.IsForUninstall && !isProbeAddress,
+        };
     }
 }

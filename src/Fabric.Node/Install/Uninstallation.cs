@@ -3,7 +3,6 @@ using Fabric.Agent.CniServer;
 using Fabric.Agent.CniSpec;
 using Fabric.Agent.Features;
 using Fabric.Entities;
-using Fabric.Kubernetes;
 using Fabric.Linux;
 using Fabric.Linux.Netlink;
 using Fabric.Linux.Nftables;
@@ -164,8 +163,7 @@ public sealed class Uninstallation(
         {
             await step();
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or SystemCallException or NetlinkException or NftablesException
-            or KubernetesException)
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or SystemCallException or NetlinkException or NftablesException)
         {
             _isClean = false;
             report($"not done: {e.Message}");

@@ -54,10 +54,10 @@ internal sealed class RemoveCiliumCommand(TimeProvider time)
     private async Task<int> RunAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
         var errors = new List<string>();
-        var raw = RawOptions.Read(parsed, _shared, parsed.GetValue(_config), errors, refusesUnknown: false);
+        var raw = RawOptions.Read(parsed, errors, refusesUnknown: false);
         var values = new OptionValues(raw, errors);
         ImmutableArray<Cidr>? cidrs = raw.Text("cluster-cidr") == ClusterCidrDetector.Auto ? null : values.Cidrs("cluster-cidr", required: true);
-        var (node, target) = (raw.Text("node-name") ?? Environment.MachineName, NodeOptionsParser.KubernetesOf(raw));
+        var (node, target) = (raw.Text("node-name") ?? Environment.MachineName.ToLowerInvariant(), NodeOptionsParser.KubernetesOf(raw));
         if (NodeName.Validate(node) is { } fault)
             values.Fail("node-name", $"'{node}' {fault}");
         if (target is null && raw.Text("kubernetes") is not ("auto" or "off"))

@@ -28,4 +28,28 @@ public sealed class BridgeResourceTests(BridgeResourceLab lab) : IClassFixture<B
             return (node.Status?.Capacity?.GetValueOrDefault($"ovs-cni.network.kubevirt.io/{bridge}") == "7") == isThere;
         }, $"{bridge} is {(isThere ? "" : "not ")}there", Long);
     });
+
+    [SkippableFact]
+    public Task The_uninstall_with_the_agents_own_flags_cleans_the_node_object() => lab.TestAsync(async () =>
+    {
+        using var node = lab.NewNode();
+        await node.StartAsync();
+        await LabWait.UntilAsync(async () => await MarksAsync() == (true, true), "the Node has the bridge and the condition", Long);
+        node.Agent!.Terminate();
+        string[] command = [Shipped.Agent, "uninstall", .. node.Options.Select(option => $"--{option.Key}={option.Value}")];
+
+        var failure = Assert.Throws<LabException>(() => node.Namespace.Run([.. command, "--kubernetes", Path.Combine(node.Ovs.Folder, "missing")]));
+        Assert.Contains("or off to leave the Node as it is", failure.Message, StringComparison.Ordinal);
+        Assert.True(Directory.Exists(node.Options["state-dir"]), "the state stays for the next attempt");
+
+        node.Namespace.Run(command);
+        Assert.Equal((false, false), await MarksAsync());
+
+        async Task<(bool HasBridge, bool HasCondition)> MarksAsync()
+        {
+            var status = (await lab.Api.GetAsync(NodeObject.Resource, null, node.Lab.Name, default)).Status;
+            return (status?.Capacity?.ContainsKey("ovs-cni.network.kubevirt.io/br-fabric") == true,
+                status?.Conditions?.Any(condition => condition.Type == "NetworkUnavailable") == true);
+        }
+    });
 }
