@@ -31,12 +31,20 @@ public sealed class LostConnectionTests(BrokenPage broken) : IClassFixture<Broke
     public Task A_denied_connection_and_its_cause_are_found_from_the_map_alone() => broken.TestAsync("denial on the map", async page =>
     {
         var main = page.GetByRole(AriaRole.Main);
-        await main.GetByRole(AriaRole.Group, new() { Name = "Map of the traffic" }).GetByText("denied").Last.ClickAsync();
-        var row = main.GetByRole(AriaRole.Row).Filter(new() { HasText = "tcp/8080" });
+        await main.GetByRole(AriaRole.Group, new() { Name = "Map of the traffic" }).GetByText("⊘ denied", new() { Exact = true }).ClickAsync();
+        await Expect(main.GetByRole(AriaRole.Heading, new() { Name = "✗ No" })).ToBeVisibleAsync();
+        await Expect(main.GetByRole(AriaRole.Listitem).Filter(new() { HasText = "NetworkPolicy shop/lock-database changed" }).First).ToBeVisibleAsync();
+    });
+
+    [SkippableFact]
+    public Task A_workloads_flows_lead_to_the_cause_of_a_denial() => broken.TestAsync("denial in the flows", async page =>
+    {
+        var main = page.GetByRole(AriaRole.Main);
+        await main.GetByRole(AriaRole.Link, new() { Name = $"workload {BrokenLab.Client}" }).ClickAsync();
+        var row = main.GetByRole(AriaRole.Row).Filter(new() { HasText = "tcp/8080" }).Filter(new() { HasText = "denied" });
         await Expect(row).ToContainTextAsync(new Regex($"{BrokenLab.Client}.*{BrokenLab.Database}.*shop/database.*denied", RegexOptions.Singleline));
         await row.GetByRole(AriaRole.Link, new() { Name = "Why?" }).ClickAsync();
         await Expect(main.GetByRole(AriaRole.Heading, new() { Name = "✗ No" })).ToBeVisibleAsync();
-        await Expect(main.GetByRole(AriaRole.Listitem).Filter(new() { HasText = "NetworkPolicy shop/lock-database changed" }).First).ToBeVisibleAsync();
     });
 
     [SkippableFact]
@@ -53,7 +61,7 @@ public sealed class LostConnectionTests(BrokenPage broken) : IClassFixture<Broke
     public Task The_picture_in_the_README_is_small_enough_for_it() => broken.TestAsync("picture", async page =>
     {
         await Expect(page.GetByRole(AriaRole.Group, new() { Name = "Map of the traffic" })).ToContainTextAsync("denied");
-        await Expect(page.GetByRole(AriaRole.Heading, new() { Name = "Refused connections" })).ToBeVisibleAsync();
+        await Expect(page.GetByRole(AriaRole.Heading, new() { Name = "ongoing failure" })).ToBeVisibleAsync();
         var picture = await page.ScreenshotAsync(new PageScreenshotOptions
         {
             Path = Path.Combine(Window.Pictures, "page.png"), Clip = new Clip { Width = 1280, Height = 756 },

@@ -38,7 +38,16 @@ public sealed class TrafficMapTests(MadeUpPage made)
             await Expect(boxes).ToHaveCountAsync(50);
             await Expect(page.Locator(".pod")).ToHaveCountAsync(1);
             Assert.Empty(await page.EvaluateAsync<string[]>(Unreadable));
+            Assert.Equal(0, await viewport.EvaluateAsync<int>("viewport => viewport.scrollWidth - viewport.clientWidth"));
 
+            await page.GetByRole(AriaRole.Link, new() { Name = "workload shop/w1-" }).HoverAsync();
+            await Expect(page.Locator(".edge:not([data-dimmed])")).ToHaveCountAsync(2);
+
+            foreach (var percent in new[] { "125%", "150%" })
+            {
+                await Button(page, "Zoom in").ClickAsync();
+                await Expect(Button(page, "Reset the zoom")).ToHaveTextAsync(percent);
+            }
             var (area, address) = ((await viewport.BoundingBoxAsync())!, page.Url);
             await page.Mouse.MoveAsync(area.X + 400, area.Y + 100);
             await page.Mouse.DownAsync();
@@ -47,7 +56,7 @@ public sealed class TrafficMapTests(MadeUpPage made)
             Assert.Equal((300, address), (await viewport.EvaluateAsync<int>("viewport => viewport.scrollLeft"), page.Url));
 
             await Button(page, "Zoom out").ClickAsync();
-            await Expect(Button(page, "Reset the zoom")).ToHaveTextAsync("75%");
+            await Expect(Button(page, "Reset the zoom")).ToHaveTextAsync("125%");
             await Button(page, "Pods of fabric check").ClickAsync();
             await Expect(boxes).ToHaveCountAsync(51);
             await Expect(page.Locator(".pod")).ToHaveCountAsync(2);

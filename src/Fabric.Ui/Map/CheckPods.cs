@@ -14,6 +14,7 @@ internal static class CheckPods
     public static bool IsCheckTraffic(TrafficRecord record) =>
         CheckObjects.IsTestPod($"{record.Flow.Source}") || CheckObjects.IsTestPod($"{record.Flow.Target}");
 
+    /// <returns>The same object if it has none.</returns>
     public static ClusterMap RemoveFrom(ClusterMap map) =>
         !map.Pods.Any(pod => CheckObjects.IsTestPod(pod.Name)) && map.Connections?.Any(IsCheckTraffic) != true ? map : map with
         {

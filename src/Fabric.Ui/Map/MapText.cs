@@ -13,6 +13,8 @@ internal static class MapText
         return $"{string.Concat(text.TakeWhile(letter => (used += WidthOf(letter)) <= available))}…";
     }
 
+    public static double Width(string text, double fontSize) => fontSize * text.Sum(WidthOf);
+
     /// <summary>A character's width in em, for DejaVu Sans, the widest of the usual system fonts.</summary>
     private static double WidthOf(char letter) => letter switch
     {

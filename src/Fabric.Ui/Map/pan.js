@@ -2,7 +2,7 @@
 let drag = null;
 
 addEventListener("pointerdown", (event) => {
-  const viewport = event.pointerType === "mouse" && event.button === 0 && event.target.closest(".viewport svg")?.parentElement;
+  const viewport = event.pointerType === "mouse" && event.button === 0 && event.target.closest(".viewport svg")?.closest(".viewport");
   drag = viewport ? { viewport, x: event.clientX, y: event.clientY, left: viewport.scrollLeft, top: viewport.scrollTop, hasMoved: false } : null;
 });
 

@@ -9,7 +9,7 @@ namespace Fabric.Ui.Reach;
 
 /// <summary>The reachability query in the URL: source, target, protocol, port and look-back period.</summary>
 /// <param name="LookBack">The name of one of the <see cref="LookBackSpans"/>; null to look back until the cause is found.</param>
-internal sealed record ReachQuery(string From, string To, string? Protocol, ushort? Port, string? LookBack)
+public sealed record ReachQuery(string From, string To, string? Protocol, ushort? Port, string? LookBack)
 {
     public const string FromParameter = "from";
     public const string ToParameter = "to";
@@ -37,11 +37,18 @@ internal sealed record ReachQuery(string From, string To, string? Protocol, usho
         ? new ReachQuery(from, to, state[ProtocolParameter], PortOf(state[PortParameter]), state[LookBackParameter])
         : null;
 
-    /// <summary>The protocol in the URL; by default TCP if there is a port, otherwise ICMP.</summary>
-    public static string GetProtocol(ViewState state) => state[ProtocolParameter] ?? (PortOf(state[PortParameter]) is null ? Ping : "tcp");
-
     /// <exception cref="CommandException">The parameters don't describe a valid packet.</exception>
     public PacketQuery ToPacketQuery() => PacketDescription.Parse(From, To, Protocol, Protocol == Ping ? null : Port, names: ("From", "To"));
+
+    /// <summary>Whether a diagnosis is about the packet of <see cref="ToPacketQuery"/>.</summary>
+    /// <remarks>For a missing protocol or port, a diagnosis takes those of the Service or of recorded attempts, but a trace takes fixed defaults.</remarks>
+    public bool IsSamePacketAs(DiagnosisResult diagnosis)
+    {
+        var (traced, diagnosed) = (ToPacketQuery(), diagnosis.Trace.Packet);
+        return Port is null && Protocol != Ping
+            ? (traced.Protocol, traced.Port) == (diagnosed?.Protocol, diagnosed?.Port)
+            : traced.Protocol == (diagnosed ?? traced).Protocol;
+    }
 
     private static bool IsUntraceable(string endpoint) =>
         EndpointName.Parse(endpoint, "") is not { Kind: EndpointKind.Any or EndpointKind.Address, Port: null };

@@ -12,22 +12,25 @@ public sealed record TrafficVertex(string Name, string Kind, TrafficFilter Filte
     public const string Service = "Service", Namespace = "namespace";
 }
 
+/// <summary>All traffic from one client to one server, whatever its ports, Services and verdicts.</summary>
+/// <param name="Label">A symbol, a space and a few words; empty for a line without a label.</param>
+/// <param name="Details">The text that appears on hover.</param>
 /// <param name="Filter">Matches all flow records of this edge, and possibly others.</param>
-public sealed record TrafficEdge(
-    TrafficVertex From, TrafficVertex To, TrafficVerdict Verdict, TrafficCounts Counts, ImmutableArray<string> Ports, TrafficFilter Filter)
+public sealed record TrafficEdge(TrafficVertex From, TrafficVertex To, EdgeHealth Health, string Label, string Details, TrafficFilter Filter)
 {
-    /// <summary>The attempts that policies allowed, and that failed.</summary>
-    public long Failed { get; init; }
+    public TrafficCounts Counts { get; init; }
+
+    /// <summary>The record that decided the health; null if the edge is healthy.</summary>
+    public TrafficRecord? Evidence { get; init; }
 }
 
-/// <summary>The text at a line, and the details that appear on hover.</summary>
-public sealed record EdgeText(string Label, string Details);
-
-/// <summary>The traffic between workloads and Services. If these are too many for one picture, it is the traffic between namespaces.</summary>
+/// <summary>The traffic between workloads. If these are too many for one picture, it is the traffic between namespaces.</summary>
+/// <remarks>A Service has a box only for attempts that found no endpoint, and only if it is not known to belong to one workload.</remarks>
+/// <param name="Edges">The least healthy first, then the busiest.</param>
 /// <param name="OmittedEdges">The number of smaller edges that are not drawn.</param>
 public sealed record TrafficGraph(ImmutableArray<TrafficEdge> Edges, int OmittedEdges, bool IsByNamespace)
 {
-    private const int MaxVertices = 36, MaxEdges = 250;
+    private const int MaxVertices = 36, MaxEdges = 250, MaxPorts = 8;
 
     /// <summary>External addresses get their own boxes only if there are at most this many.</summary>
     private const int MaxExternal = 3;
@@ -47,39 +50,71 @@ public sealed record TrafficGraph(ImmutableArray<TrafficEdge> Edges, int Omitted
         var domains = shown.Where(r => r.Flow.Target is { Kind: TrafficEndKind.External, Domain: not null }).GroupBy(r => r.Flow.Target.Domain!)
             .OrderByDescending(byDomain => byDomain.Sum(r => r.Counts.Connections)).ThenBy(byDomain => byDomain.Key, StringComparer.Ordinal).Take(MaxDomains)
             .Select(byDomain => byDomain.Key).ToHashSet();
-        var edges = EdgesOf(shown, end => WorkloadVertex(end, end.Domain is { } domain ? domains.Contains(domain) : hasFewExternal), hasServices: true);
-        var isByNamespace = isCollapsed ?? edges.SelectMany(e => new[] { e.From, e.To }).Distinct().Count() > MaxVertices
+        var ports = PortsOf(shown, end => WorkloadVertex(end, end.Domain is { } domain ? domains.Contains(domain) : hasFewExternal));
+        var isByNamespace = isCollapsed ?? ports.SelectMany(port => new[] { port.From, port.To }).Distinct().Count() > MaxVertices
             && shown.SelectMany(r => new[] { r.Flow.Source.Namespace, r.Flow.Target.Namespace }).OfType<string>().Distinct().Count() > 1;
-        if (isByNamespace)
-            edges = EdgesOf(shown, NamespaceVertex, hasServices: false);
-        return new TrafficGraph([.. edges.Take(MaxEdges)], Math.Max(0, edges.Length - MaxEdges), isByNamespace);
+        var pairs = ports.GroupBy(port => isByNamespace ? NamespacesOf(port.Records[0].Flow) : (port.From, port.To))
+            .Select(pair => (pair.Key.From, pair.Key.To, Ports: pair.OrderByDescending(port => port.Health).ToArray(), Counts: Sum(pair)))
+            .OrderByDescending(pair => (pair.Ports[0].Health, pair.Counts.TotalBytes, pair.Counts.Connections))
+            .ThenBy(pair => pair.From.Name, StringComparer.Ordinal).ThenBy(pair => pair.To.Name, StringComparer.Ordinal).ToArray();
+        var edges = pairs.Take(MaxEdges).Select(pair => EdgeOf(pair.From, pair.To, pair.Ports, pair.Counts));
+        return new TrafficGraph([.. edges], Math.Max(0, pairs.Length - MaxEdges), isByNamespace);
     }
 
-    private static TrafficEdge[] EdgesOf(TrafficRecord[] records, Func<TrafficEnd, TrafficVertex> vertexOf, bool hasServices) =>
-    [
-        .. from record in records
-           from hop in Hops(record.Flow, vertexOf, hasServices)
-           group (record.Counts, record.Outcomes.Failed, hop.Port) by (hop.From, hop.To, record.Flow.Verdict) into edgeRecords
-           let counts = edgeRecords.Aggregate(default(TrafficCounts), (sum, r) => sum.PlusConcurrent(r.Counts))
-           let failed = edgeRecords.Sum(r => r.Failed)
-           orderby edgeRecords.Key.Verdict descending, failed descending,
-               counts.TotalBytes descending, counts.Connections descending, edgeRecords.Key.From.Name, edgeRecords.Key.To.Name
-           select new TrafficEdge(edgeRecords.Key.From, edgeRecords.Key.To, edgeRecords.Key.Verdict,
-               counts, [.. edgeRecords.Select(r => r.Port).Distinct().Order(StringComparer.Ordinal)],
-               FilterOf(edgeRecords.Key.From, edgeRecords.Key.To) with { Verdict = edgeRecords.Key.Verdict })
-           { Failed = failed },
-    ];
-
-    private static (TrafficVertex From, TrafficVertex To, string Port)[] Hops(TrafficFlow flow, Func<TrafficEnd, TrafficVertex> vertexOf, bool hasServices)
+    private static PortTraffic[] PortsOf(TrafficRecord[] records, Func<TrafficEnd, TrafficVertex> vertexOf)
     {
-        var (source, target) = (vertexOf(flow.Source), flow.Lookup is null ? vertexOf(flow.Target) : s_failedLookups);
-        // Draw a denial directly between the two workloads, even if the client used a Service.
-        if (!hasServices || flow.Service is not { } service || flow.Verdict != TrafficVerdict.Allowed && flow.HasEndpoint)
-            return [(source, target, flow.PortName)];
-        var viaService = new TrafficVertex($"{service}", TrafficVertex.Service,
-            service.Name is null ? AddressFilter(service.Address!.Value) : new TrafficFilter { Service = service.Name });
-        var toService = (source, viaService, (flow with { Port = service.Port }).PortName);
-        return flow.HasEndpoint ? [toService, (viaService, target, flow.PortName)] : [toService];
+        var now = records.Select(record => record.Last).DefaultIfEmpty().Max();
+        var workloadsOfService = records.Select(record => record.Flow).Where(flow => flow is { Service.Name: not null, HasEndpoint: true, Lookup: null })
+            .Select(flow => (Service: flow.Service!.Name, Workload: vertexOf(flow.Target))).Distinct().ToLookup(p => p.Service, p => p.Workload);
+        return
+        [
+            .. from record in records
+               group record by (From: vertexOf(record.Flow.Source), To: ServerOf(record.Flow), Port: RequestedPort(record.Flow)) into port
+               let portRecords = port.ToArray()
+               let health = Health.Of(portRecords, now)
+               select new PortTraffic(port.Key.From, port.Key.To, port.Key.Port, portRecords, health.Health, health.Evidence),
+        ];
+
+        TrafficVertex ServerOf(TrafficFlow flow) => flow switch
+        {
+            { Lookup: not null } => s_failedLookups,
+            { HasEndpoint: false, Service.Name: { } name } => workloadsOfService[name].ToArray() is [var only] ? only
+                : new TrafficVertex(name, TrafficVertex.Service, new TrafficFilter { Service = name }),
+            { HasEndpoint: false } => new TrafficVertex($"{flow.RequestedAddress}", TrafficVertex.Service, AddressFilter(flow.RequestedAddress)),
+            _ => vertexOf(flow.Target),
+        };
+    }
+
+    private static string RequestedPort(TrafficFlow flow) => flow.Service is { Port: > 0 } service ? $"{flow.ProtocolName}/{service.Port}" : flow.PortName;
+
+    private static TrafficCounts Sum(IEnumerable<PortTraffic> ports) =>
+        ports.SelectMany(port => port.Records).Aggregate(default(TrafficCounts), (sum, record) => sum.PlusConcurrent(record.Counts));
+
+    /// <param name="ports">The least healthy first.</param>
+    private static TrafficEdge EdgeOf(TrafficVertex from, TrafficVertex to, PortTraffic[] ports, TrafficCounts counts)
+    {
+        var (worst, records) = (ports[0], ports.SelectMany(port => port.Records).ToArray());
+        var services = records.Select(record => record.Flow.Service?.Name).Distinct().ToArray();
+        var denied = records.Where(record => record.Flow.Verdict == TrafficVerdict.Denied).Sum(record => Math.Max(1, record.Counts.Connections));
+        var failed = records.Sum(record => record.Outcomes.Failed);
+        string?[] details =
+        [
+            $"{from.Name} → {to.Name}: {string.Join(", ", ports.Select(port => port.Port).Distinct().Take(MaxPorts))}",
+            services is [{ } service] ? $"through Service {service}" : null,
+            $"connections: {TrafficFormat.Connections(counts)}{(denied > 0 ? $", {denied} denied" : "")}{(failed > 0 ? $", {failed} failed" : "")}",
+            TrafficFormat.Bytes(counts) is { } bytes ? $"data: {bytes}" : null,
+            worst.Evidence is { } evidence ? $"{Health.Label(worst.Health)}: {TrafficFormat.Reason(evidence)}" : null,
+        ];
+        // A filter names only one workload. The port tells this server from the client's others.
+        var filter = FilterOf(from, to) with
+        {
+            Port = records.Select(record => record.Flow.Port).Distinct().ToArray() is [> 0 and var only] ? only : null,
+            OnlyFailed = to.Filter.OnlyFailed,
+        };
+        return new TrafficEdge(from, to, worst.Health, Health.Label(worst.Health), string.Join('\n', details.OfType<string>()), filter)
+        {
+            Counts = counts, Evidence = worst.Evidence,
+        };
     }
 
     public static TrafficFilter FilterOf(TrafficVertex from, TrafficVertex to) => from.Filter with
@@ -97,6 +132,13 @@ public sealed record TrafficGraph(ImmutableArray<TrafficEdge> Edges, int Omitted
         _ => NamespaceVertex(end),
     };
 
+    private static (TrafficVertex From, TrafficVertex To) NamespacesOf(TrafficFlow flow) => (NamespaceVertex(flow.Source), flow switch
+    {
+        { Lookup: not null } => s_failedLookups,
+        { HasEndpoint: false, Service.Name: { } service } => NamespaceVertex(flow.Target with { Namespace = service.Split('/')[0] }),
+        _ => NamespaceVertex(flow.Target),
+    });
+
     private static TrafficVertex NamespaceVertex(TrafficEnd end) => end switch
     {
         { Namespace: { } ns } => new(ns, TrafficVertex.Namespace, new TrafficFilter { Namespace = ns }),
@@ -106,4 +148,7 @@ public sealed record TrafficGraph(ImmutableArray<TrafficEdge> Edges, int Omitted
     };
 
     private static TrafficFilter AddressFilter(IpAddress address) => new() { Address = new Cidr(address, address.Width) };
+
+    /// <summary>The traffic from one workload to one port of another.</summary>
+    private sealed record PortTraffic(TrafficVertex From, TrafficVertex To, string Port, TrafficRecord[] Records, EdgeHealth Health, TrafficRecord? Evidence);
 }

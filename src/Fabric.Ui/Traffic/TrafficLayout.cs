@@ -1,40 +1,68 @@
 using System.Collections.Immutable;
-using System.Globalization;
+using System.Drawing;
 
 namespace Fabric.Ui.Traffic;
 
-/// <summary>Places a traffic graph in columns, clients on the left. An edge across columns gets a lane in each, so that it crosses no box.</summary>
+/// <summary>Places a traffic graph in a picture of fixed width, which grows only downwards. No line crosses a box, and no label covers anything but lines.</summary>
+/// <remarks>
+/// An edge passes other columns in lanes between their boxes. Edges of the same server and health share these lanes, so that a server that all
+/// workloads use, such as DNS, takes one lane. An edge within a column is an arc on its right, and a box's edge to itself is a loop above it.
+/// </remarks>
 public sealed class TrafficLayout
 {
-    public const int BoxWidth = 144, BoxHeight = 36, LabelWidth = 72, LabelHeight = 13;
+    public const int Width = 890;
 
-    private const int MinWidth = 860, MinGap = 74, MaxGap = 220, BoxRow = BoxHeight + 16, LaneRow = 24, Margin = 22;
+    private const int BoxHeight = 36, BoxRow = BoxHeight + 10, LaneRow = 9, LabeledLaneRow = LabelPlacer.Height + 4, LoopHeight = 28;
+    private const int Margin = 8, MaxGap = 220, MaxRowPadding = 36, MaxArcWidth = 60, MaxPinSpacing = 10, Sweeps = 7;
 
-    private readonly Dictionary<TrafficVertex, Slot> _slots = [];
-    private readonly List<(int X, int Y)> _labels = [];
+    /// <summary>Rows move apart until the picture is this high, which leaves it on a laptop's first screen.</summary>
+    private const int ComfortableHeight = 340;
+
+    private readonly List<Slot>[] _columns;
+    private readonly Dictionary<TrafficVertex, Slot> _boxes = [];
+    private readonly Dictionary<(int Column, TrafficVertex Server, EdgeHealth Health), Slot> _lanes = [];
+    private readonly int _boxWidth, _gap, _left;
 
     public TrafficLayout(TrafficGraph graph)
     {
-        var columnOf = AssignColumns(graph.Edges);
-        foreach (var (vertex, column) in columnOf.OrderBy(v => v.Key.Name, StringComparer.Ordinal))
-            _slots[vertex] = new Slot(column, BoxRow);
-        var routes = graph.Edges.Select(RouteOf).ToArray();
-        var columns = _slots.Values.Concat(routes.SelectMany(route => route)).Distinct()
-            .GroupBy(s => s.Column).OrderBy(c => c.Key).Select(c => c.ToList()).ToArray();
-        var gap = Math.Clamp((MinWidth - columns.Length * BoxWidth) / Math.Max(1, columns.Length - 1), MinGap, MaxGap);
-        (Width, Height) = (Math.Max(MinWidth, columns.Length * (BoxWidth + gap) - gap), columns.Max(c => c.Sum(s => s.Height)) + Margin);
-        ReduceCrossings(columns, routes, gap);
-        Boxes = [.. _slots.Select(s => new Box(s.Key, s.Value.X, s.Value.Y - BoxHeight / 2))];
-        Lines = [.. graph.Edges.Zip(routes, (edge, route) => Draw(edge, route, graph.Edges))];
+        // The graph's order changes with the traffic. The names' order keeps the boxes in place while a live map refreshes.
+        var edges = graph.Edges.OrderBy(e => e.From.Name, StringComparer.Ordinal).ThenBy(e => e.To.Name, StringComparer.Ordinal).ToArray();
+        _columns = [.. TrafficColumns.Of(edges).Select((vertices, column) => vertices.ConvertAll(vertex => _boxes[vertex] = new Slot(column, BoxRow)))];
+        var routes = edges.Where(edge => edge.From != edge.To).Select(RouteOf).ToArray();
+        var loops = edges.Where(edge => edge.From == edge.To).ToArray();
+        foreach (var loop in loops)
+            _boxes[loop.From].Headroom = LoopHeight;
+
+        var lastColumn = _columns.Length - 1;
+        var isFull = _columns.Length == TrafficColumns.MaxColumns;
+        var arcSpace = !routes.Any(route => route.IsArc && route.Slots[0].Column == lastColumn) ? 0 : isFull ? 22 : 76;
+        _boxWidth = isFull ? 120 : 144;
+        var spaceForGaps = Width - 2 * Margin - arcSpace - _columns.Length * _boxWidth;
+        _gap = Math.Min(MaxGap, spaceForGaps / Math.Max(1, lastColumn));
+        _left = Margin + (spaceForGaps - lastColumn * _gap) / 2;
+        Height = 2 * Margin + _columns.Max(column =>
+            Math.Max(HeightOf(column), Math.Min(ComfortableHeight, HeightOf(column) + column.Count * MaxRowPadding)));
+        ReduceCrossings(routes);
+
+        Boxes = [.. _boxes.Select(box => new Box(box.Key, new Rectangle(LeftOf(box.Value), box.Value.Y - BoxHeight / 2, _boxWidth, BoxHeight)))];
+        var pins = PlacePins(routes);
+        var curves = routes.ToDictionary(route => route.Edge, route => CurvesOf(route, pins));
+        foreach (var loop in loops)
+            curves[loop] = [LoopAbove(_boxes[loop.From])];
+        var labels = new LabelPlacer(new Size(Width, Height), Boxes.Select(box => box.Area), curves.Values)
+            .Place([.. graph.Edges.Select(edge => (edge.Label, curves[edge]))]);
+        Lines = [.. graph.Edges.Zip(labels, (edge, label) => new Line(edge, curves[edge], label))];
     }
 
-    public sealed record Box(TrafficVertex Vertex, int X, int Y);
+    public sealed record Box(TrafficVertex Vertex, Rectangle Area);
 
-    /// <param name="X">The x coordinate of the label.</param>
-    /// <param name="HasLabel">False if the labels of more important lines leave no space.</param>
-    public sealed record Line(TrafficEdge Edge, string Path, int X, int Y, bool HasLabel);
+    public sealed record Label(string Text, Rectangle Area);
 
-    public int Width { get; }
+    /// <param name="Label">Null if the edge has none, or if the labels of more important lines leave no space.</param>
+    public sealed record Line(TrafficEdge Edge, ImmutableArray<Curve> Curves, Label? Label)
+    {
+        public string Path { get; } = Curve.PathOf(Curves);
+    }
 
     public int Height { get; }
 
@@ -42,103 +70,110 @@ public sealed class TrafficLayout
 
     public ImmutableArray<Line> Lines { get; }
 
-    /// <summary>A vertex's column is the length of the longest path from a client, ignoring edges that close a cycle.</summary>
-    private static Dictionary<TrafficVertex, int> AssignColumns(ImmutableArray<TrafficEdge> edges)
-    {
-        var callers = edges.ToLookup(e => e.To, e => e.From);
-        var (columns, visiting) = (new Dictionary<TrafficVertex, int>(), new HashSet<TrafficVertex>());
-        foreach (var vertex in edges.SelectMany(e => new[] { e.To, e.From }))
-            ColumnOf(vertex);
-        return columns;
+    private static int HeightOf(List<Slot> column) => column.Sum(slot => slot.Height);
 
-        int ColumnOf(TrafficVertex vertex)
+    /// <summary>Spreads the pins on each side of a box, in the order in which their lines leave it.</summary>
+    /// <returns>Each pin's y coordinate.</returns>
+    private static Dictionary<Pin, int> PlacePins(Route[] routes)
+    {
+        var neighbors = routes.SelectMany(route => new[] { (Pin: route.Start, route.Slots[1].Y), (Pin: route.End, route.Slots[^2].Y) })
+            .ToLookup(end => end.Pin, end => end.Y);
+        var heights = new Dictionary<Pin, int>();
+        foreach (var side in neighbors.OrderBy(pin => pin.Average()).Select(pin => pin.Key).GroupBy(pin => (pin.Box, pin.IsRight)))
         {
-            if (columns.TryGetValue(vertex, out var column))
-                return column;
-            return visiting.Add(vertex) ? columns[vertex] = callers[vertex].Select(ColumnOf).DefaultIfEmpty(-1).Max() + 1 : -1;
+            var count = side.Count();
+            var spacing = Math.Min(MaxPinSpacing, (BoxHeight - 4) / count);
+            foreach (var (index, pin) in side.Index())
+                heights[pin] = pin.Box.Y + (2 * index - count + 1) * spacing / 2;
         }
+        return heights;
     }
 
-    /// <summary>The slots that an edge passes, from left to right regardless of its direction.</summary>
-    private Slot[] RouteOf(TrafficEdge edge)
+    private int LeftOf(Slot slot) => _left + slot.Column * (_boxWidth + _gap);
+
+    private Route RouteOf(TrafficEdge edge)
     {
-        var (left, right) = (_slots[edge.From], _slots[edge.To]);
-        (left, right) = left.Column <= right.Column ? (left, right) : (right, left);
-        return [left, .. Enumerable.Range(left.Column + 1, Math.Max(0, right.Column - left.Column - 1)).Select(column => new Slot(column, LaneRow)), right];
+        var (from, to) = (_boxes[edge.From], _boxes[edge.To]);
+        var step = Math.Sign(to.Column - from.Column);
+        var slots = new List<Slot> { from };
+        for (var column = from.Column + step; column != to.Column; column += step)
+        {
+            if (!_lanes.TryGetValue((column, edge.To, edge.Health), out var lane))
+                _columns[column].Add(_lanes[(column, edge.To, edge.Health)] = lane = new Slot(column, edge.Label.Length > 0 ? LabeledLaneRow : LaneRow));
+            slots.Add(lane);
+        }
+        return new Route(edge, [.. slots, to], new Pin(from, IsRight: step >= 0, IsEnd: false, edge.Health), new Pin(to, step <= 0, IsEnd: true, edge.Health));
     }
 
     /// <summary>Sorts each column by the mean height of its neighbors, a few times in each direction. That removes most crossings.</summary>
-    private void ReduceCrossings(List<Slot>[] columns, Slot[][] routes, int gap)
+    private void ReduceCrossings(Route[] routes)
     {
-        var hops = routes.SelectMany(route => route.Zip(route.Skip(1))).ToArray();
-        var (before, after) = (hops.ToLookup(h => h.Second, h => h.First), hops.ToLookup(h => h.First, h => h.Second));
-        foreach (var column in columns)
-            PositionColumn(column);
-        for (var sweep = 0; sweep < 5; sweep++)
+        var hops = routes.SelectMany(route => route.Slots.Zip(route.Slots.Skip(1))).SelectMany(hop => new[] { hop, (First: hop.Second, Second: hop.First) })
+            .Distinct().ToArray();
+        var onLeft = hops.Where(hop => hop.Second.Column <= hop.First.Column).ToLookup(hop => hop.First, hop => hop.Second);
+        var onRight = hops.Where(hop => hop.Second.Column >= hop.First.Column).ToLookup(hop => hop.First, hop => hop.Second);
+        foreach (var column in _columns)
+            Stack(column);
+        for (var sweep = 0; sweep < Sweeps; sweep++)
         {
-            var neighbors = sweep % 2 == 0 ? before : after;
-            foreach (var column in sweep % 2 == 0 ? columns : Enumerable.Reverse(columns))
-                PositionColumn([.. column.OrderBy(slot => neighbors[slot].Select(n => n.Y).DefaultIfEmpty(slot.Y).Average())]);
-        }
-
-        void PositionColumn(List<Slot> column)
-        {
-            var y = (Height + Margin - column.Sum(s => s.Height)) / 2 - 4;
-            foreach (var slot in column)
-                (slot.X, slot.Y, y) = (slot.Column * (BoxWidth + gap), y + slot.Height / 2, y + slot.Height);
+            var neighbors = sweep % 2 == 0 ? onLeft : onRight;
+            foreach (var column in sweep % 2 == 0 ? _columns : Enumerable.Reverse(_columns))
+                Stack([.. column.OrderBy(slot => neighbors[slot].Select(n => n.Y).DefaultIfEmpty(slot.Y).Average())]);
         }
     }
 
-    private Line Draw(TrafficEdge edge, Slot[] route, ImmutableArray<TrafficEdge> all)
+    private void Stack(List<Slot> column)
     {
-        // Edges between the same two boxes run side by side.
-        var parallel = all.Where(e => (e.From, e.To) == (edge.From, edge.To) || (e.To, e.From) == (edge.From, edge.To)).ToList();
-        var shift = (2 * parallel.IndexOf(edge) - parallel.Count + 1) * 14 / Math.Max(2, parallel.Count);
-        if (edge.From == edge.To)
+        var padding = Math.Min(MaxRowPadding, (Height - 2 * Margin - HeightOf(column)) / column.Count);
+        var top = (Height - HeightOf(column) - column.Count * padding) / 2;
+        foreach (var slot in column)
         {
-            var (x, top) = (route[0].X + BoxWidth / 2 + 5 * shift, route[0].Y - BoxHeight / 2);
-            return WithLabel(edge, Text($"M{x - 14} {top}c0 -16 28 -16 28 0"), [(x + 44, top - 3), (x - 44, top - 3)]);
-        }
-        var points = route.SelectMany(s => new[] { (X: s.X, Y: s.Y + shift), (X: s.X + BoxWidth, Y: s.Y + shift) }).Skip(1).SkipLast(1).ToArray();
-        if (route[0] != _slots[edge.From])
-            Array.Reverse(points);
-        var curves = points.Zip(points.Skip(1), (a, b) => Text($"C{(a.X + b.X) / 2} {a.Y} {(a.X + b.X) / 2} {b.Y} {b.X} {b.Y}"));
-        // Prefer lanes for the label, because no lines cross there.
-        var parts = points.Zip(points.Skip(1)).Index().OrderBy(part => part.Index % 2 == 0).Select(part => part.Item);
-        return WithLabel(edge, Text($"M{points[0].X} {points[0].Y}") + string.Concat(curves), parts.SelectMany(part => LabelPoints(part.First, part.Second)));
-    }
-
-    /// <summary>Points of a curve, from its middle outwards, at which a label covers no box.</summary>
-    private static IEnumerable<(int X, int Y)> LabelPoints((int X, int Y) from, (int X, int Y) to)
-    {
-        var (middle, slack) = ((from.X + to.X) / 2, Math.Max(0, Math.Abs(to.X - from.X) - LabelWidth) / 2);
-        foreach (var t in (double[])[0.5, 0.4, 0.6, 0.3, 0.7, 0.2, 0.8])
-        {
-            var x = (int)(middle + (to.X - from.X) / 2.0 * (Math.Pow(t, 3) - Math.Pow(1 - t, 3)));
-            yield return (Math.Clamp(x, middle - slack, middle + slack), (int)(from.Y + (to.Y - from.Y) * t * t * (3 - 2 * t)) + 4);
+            slot.Y = top + (slot.Height + slot.Headroom + padding) / 2;
+            top += slot.Height + padding;
         }
     }
 
-    private Line WithLabel(TrafficEdge edge, string path, IEnumerable<(int X, int Y)> positions)
+    private Curve LoopAbove(Slot box)
     {
-        foreach (var (x, y) in positions.Where(p => !_labels.Exists(other => Math.Abs(other.X - p.X) < LabelWidth && Math.Abs(other.Y - p.Y) < LabelHeight)))
-        {
-            _labels.Add((x, y));
-            return new Line(edge, path, x, y, HasLabel: true);
-        }
-        return new Line(edge, path, 0, 0, HasLabel: false);
+        var (left, right, top) = (LeftOf(box) + _boxWidth / 6, LeftOf(box) + 5 * _boxWidth / 6, box.Y - BoxHeight / 2);
+        return new Curve(new Point(left, top), new Point(left, top - LoopHeight), new Point(right, top - LoopHeight), new Point(right, top));
     }
 
-    private static string Text(FormattableString text) => text.ToString(CultureInfo.InvariantCulture);
+    private ImmutableArray<Curve> CurvesOf(Route route, Dictionary<Pin, int> pins)
+    {
+        var (start, end) = (PointOf(route.Start), PointOf(route.End));
+        if (route.IsArc)
+        {
+            var space = route.Slots[0].Column == _columns.Length - 1 ? Width - start.X : _gap;
+            var x = start.X + Math.Min(Math.Min(space, MaxArcWidth), 34 + Math.Abs(end.Y - start.Y) / 8);
+            return [new Curve(start, start with { X = x }, end with { X = x }, end)];
+        }
+        var (entry, exit) = route.Start.IsRight ? (0, _boxWidth) : (_boxWidth, 0);
+        var throughLanes = route.Slots[1..^1].SelectMany(lane => new[] { new Point(LeftOf(lane) + entry, lane.Y), new Point(LeftOf(lane) + exit, lane.Y) });
+        Point[] points = [start, .. throughLanes, end];
+        return [.. points.Zip(points.Skip(1), Curve.Between)];
+
+        Point PointOf(Pin pin) => new(LeftOf(pin.Box) + (pin.IsRight ? _boxWidth : 0), pins[pin]);
+    }
+
+    /// <param name="Slots">The client's box, the lanes, and the server's box.</param>
+    private sealed record Route(TrafficEdge Edge, Slot[] Slots, Pin Start, Pin End)
+    {
+        public bool IsArc => Slots[0].Column == Slots[^1].Column;
+    }
+
+    /// <summary>Where lines touch a box. Only lines of the same direction and health share a pin, so that none hides a different one.</summary>
+    private sealed record Pin(Slot Box, bool IsRight, bool IsEnd, EdgeHealth Health);
 
     /// <summary>A box or a lane. <see cref="Y"/> is its middle.</summary>
     private sealed class Slot(int column, int height)
     {
         public int Column => column;
 
-        public int Height => height;
+        public int Height => height + Headroom;
 
-        public int X { get; set; }
+        /// <summary>The space above a box for its loop.</summary>
+        public int Headroom { get; set; }
 
         public int Y { get; set; }
     }

@@ -21,32 +21,27 @@ internal sealed class PredictionGraph
         foreach (var pair in pairs.Take(MaxEdges))
         {
             var effect = pair.First().Effect;
-            var verdict = effect switch
+            var health = effect switch
             {
-                Effect.Break or Effect.Rollout => TrafficVerdict.Denied,
-                Effect.Opened => TrafficVerdict.Allowed,
-                _ => TrafficVerdict.Audit,
+                Effect.Break or Effect.Rollout => EdgeHealth.Denied,
+                Effect.Opened => EdgeHealth.Healthy,
+                _ => EdgeHealth.Audit,
             };
             var details = string.Join('\n', pair.Select(finding => $"{finding.Route()}: {finding.Reason}"));
-            Add(pair.Key.From, pair.Key.To, verdict, new EdgeText($"{WhatIfText.MarkOf(effect)} {EnumNames.Of(effect)}", details));
+            Add(pair.Key.From, pair.Key.To, health, $"{WhatIfText.MarkOf(effect)} {EnumNames.Of(effect)}", details);
         }
         var endpoints = pairs.Take(MaxEdges).SelectMany(pair => pair.SelectMany(finding => finding.Endpoints ?? []), (pair, name) => (pair.Key.To, name));
         foreach (var (service, name) in endpoints.Where(endpoint => endpoint.To.Kind == TrafficVertex.Service).Distinct())
-            Add(service, VertexOf(name), TrafficVerdict.Allowed, new EdgeText("", $"Service {service.Name} forwards to {name}"));
+            Add(service, VertexOf(name), EdgeHealth.Healthy, "", $"Service {service.Name} forwards to {name}");
         Graph = new TrafficGraph([.. edges], Math.Max(0, pairs.Length - MaxEdges), IsByNamespace: false);
 
-        void Add(TrafficVertex from, TrafficVertex to, TrafficVerdict verdict, EdgeText text)
-        {
-            edges.Add(new TrafficEdge(from, to, verdict, default, [], TrafficGraph.FilterOf(from, to)));
-            Texts[edges[^1]] = text;
-        }
+        void Add(TrafficVertex from, TrafficVertex to, EdgeHealth health, string label, string details) =>
+            edges.Add(new TrafficEdge(from, to, health, label, details, TrafficGraph.FilterOf(from, to)));
     }
 
     public TrafficGraph Graph { get; }
 
     public ImmutableArray<TrafficEdge> Edges => Graph.Edges;
-
-    public Dictionary<TrafficEdge, EdgeText> Texts { get; } = new(ReferenceEqualityComparer.Instance);
 
     private static TrafficVertex VertexOf(string name)
     {

@@ -1,7 +1,12 @@
 using AngleSharp.Dom;
 using Bunit;
+using Fabric.FlowRecords;
+using Fabric.History.Tests;
+using Fabric.History.Tests.Traffic;
+using Fabric.Messages;
 using Fabric.Ui.Reach;
 using Fabric.Ui.State;
+using Fabric.Ui.Tests.Traffic;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Fabric.Ui.Tests.Reach;
@@ -56,6 +61,38 @@ public sealed class ReachPageTests : BunitContext, IAsyncLifetime
     }
 
     [Fact]
+    public void Two_pods_without_a_port_are_answered_for_a_ping_throughout()
+    {
+        var page = Ask(null);
+
+        page.WaitForAssertion(() => Assert.Contains("ping", Fact(page, "Packet").TextContent, StringComparison.Ordinal));
+        page.WaitForAssertion(() => Assert.Contains("(ping)", page.Find(".answer").TextContent, StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task An_answer_about_recorded_TCP_connections_has_no_ping_beside_it()
+    {
+        var clock = new WrittenClock();
+        await using var node = await WrittenNode.MakeAsync(1, clock);
+        await node.AttachAsync("shop/web-0");
+        await node.AttachAsync("shop/db-0");
+        var flow = new TrafficFlow(Flows.Pod("web-0", "10.244.1.11", node.Name), Flows.Pod("db-0", "10.244.1.12", node.Name), PortRange.Tcp, 5432);
+        using (var writer = TrafficWriter.Open(TrafficFile.PathForJournal(node.Path)))
+            writer.Write([new MadeUpTraffic(node.Name, clock.Now).Record(flow, 3, clock.Now)], [], clock.Now);
+        await using var source = await UiFixture.OpenAsync(node.Path);
+        await using var context = new BunitContext();
+        UiFixture.Register(context.Services, source);
+        context.Services.GetRequiredService<ViewState>().Set((ReachQuery.FromParameter, "shop/web"), (ReachQuery.ToParameter, "shop/db"));
+
+        var page = context.Render<ReachPage>();
+
+        page.WaitForAssertion(() => Assert.Contains("(tcp/5432)", page.Find(".answer").TextContent, StringComparison.Ordinal));
+        page.WaitForAssertion(() => Assert.Empty(page.FindAll("progress")));
+        Assert.Equal("", page.Find(".reach-asked select").GetAttribute("value"));
+        Assert.Empty(page.FindAll(".verdict"));
+    }
+
+    [Fact]
     public void A_missing_pod_is_not_blamed_on_a_policy()
     {
         State.Set((ReachQuery.FromParameter, PolicyOutage.Client), (ReachQuery.ToParameter, "default/gone"));
@@ -106,7 +143,7 @@ public sealed class ReachPageTests : BunitContext, IAsyncLifetime
         page.WaitForAssertion(() => Assert.Empty(page.FindAll("[role=option]")));
     }
 
-    private IRenderedComponent<ReachPage> Ask(string port)
+    private IRenderedComponent<ReachPage> Ask(string? port)
     {
         State.Set((ReachQuery.FromParameter, PolicyOutage.Client), (ReachQuery.ToParameter, PolicyOutage.Server), (ReachQuery.PortParameter, port));
         return Render<ReachPage>();

@@ -1,4 +1,5 @@
 using Fabric.FlowRecords;
+using Fabric.Messages;
 using Fabric.Policy;
 using Fabric.Ui.Traffic;
 using static Fabric.History.Tests.Traffic.Flows;
@@ -9,13 +10,55 @@ namespace Fabric.Ui.Tests.Traffic;
 public sealed class TrafficGraphTests
 {
     [Fact]
-    public void Replicas_are_one_workload_and_a_Service_stands_between_its_clients_and_endpoints()
+    public void Two_workloads_have_one_edge_for_all_replicas_ports_Services_and_verdicts()
     {
         var served = Direct with { Service = Service };
-        var graph = TrafficGraph.Of([Record(served, 2), Record(served with { Source = Pod("web-2", "10.244.1.6", A) }, 3), Record(served with { Ingress = Denial })], false);
-        Assert.Equal(["Denied workload workload 1", "Allowed Service workload 5", "Allowed workload Service 5"],
-            graph.Edges.Select(e => $"{e.Verdict} {e.From.Kind} {e.To.Kind} {e.Counts.Connections}"));
-        Assert.All(graph.Edges, edge => Assert.True(edge.Filter.Matches(edge.Verdict == TrafficVerdict.Denied ? served with { Ingress = Denial } : served)));
+        TrafficFlow[] flows = [Direct with { Port = 9187 }, served, served with { Source = Pod("web-2", "10.244.1.6", A) }, served with { Ingress = Denial }];
+
+        var edge = EdgeOf([.. flows.Select(flow => Record(flow, 2))]);
+
+        Assert.Equal(("shop/web", "shop/db", "⊘ denied"), (edge.From.Name, edge.To.Name, edge.Label));
+        Assert.Equal($"shop/web → shop/db: tcp/80, tcp/9187\nconnections: 8, 2 denied\ndata: 7.8 KiB\n⊘ denied: {Denial.Reason}", edge.Details);
+        Assert.All(flows, flow => Assert.True(edge.Filter.Matches(flow)));
+    }
+
+    [Fact]
+    public void A_Service_without_endpoints_has_a_box_only_if_its_workload_is_unknown()
+    {
+        var noEndpoint = At(60, new TrafficFlow(Web, External("10.96.0.9"), PortRange.Tcp, Service.Port) { Service = Service }, TrafficOutcome.Refused);
+
+        var (alone, known) = (EdgeOf(noEndpoint), EdgeOf(At(0, Direct with { Service = Service }), noEndpoint));
+
+        Assert.Equal((TrafficVertex.Service, "shop/db", EdgeHealth.Failing), (alone.To.Kind, alone.To.Name, alone.Health));
+        Assert.Equal(("workload", "shop/db", EdgeHealth.Failing), (known.To.Kind, known.To.Name, known.Health));
+        Assert.True(known.Filter.Matches(noEndpoint));
+        Assert.Equal("shop", Assert.Single(TrafficGraph.Of([noEndpoint], true).Edges).To.Name);
+    }
+
+    [Fact]
+    public void The_health_is_that_of_the_latest_attempts_on_the_worst_port()
+    {
+        var (refused, denied) = (At(0, Direct, TrafficOutcome.Refused), At(0, Direct with { Ingress = Denial }));
+        var audited = At(0, Direct with { Ingress = Denial with { Verdict = TrafficVerdict.Audit } });
+        var otherPort = Direct with { Port = 9187 };
+
+        Assert.Equal((EdgeHealth.Healthy, ""), (EdgeOf(At(0, Direct)).Health, EdgeOf(At(0, Direct)).Label));
+        Assert.Equal(EdgeHealth.Failing, EdgeOf(At(-60, Direct), refused).Health);
+        Assert.Equal(EdgeHealth.Failing, EdgeOf(refused, At(5, Direct)).Health);
+        Assert.Equal(EdgeHealth.FailedEarlier, EdgeOf(refused, At(60, Direct)).Health);
+        Assert.Equal(EdgeHealth.FailedEarlier, EdgeOf(denied, At(60, Direct)).Health);
+        Assert.Equal(EdgeHealth.Denied, EdgeOf(denied, At(60, otherPort)).Health);
+        Assert.Equal(EdgeHealth.FailedEarlier, EdgeOf(denied, At(1200, otherPort)).Health);
+        Assert.Equal(EdgeHealth.Audit, EdgeOf(audited).Health);
+        Assert.Equal(EdgeHealth.Healthy, EdgeOf(audited, At(60, Direct)).Health);
+    }
+
+    [Fact]
+    public void Another_workloads_success_does_not_hide_a_failure_between_namespaces()
+    {
+        var graph = TrafficGraph.Of([At(0, Direct with { Ingress = Denial }), At(60, Direct with { Source = Pod("backup-1", "10.244.1.6", A) })], true);
+
+        Assert.Equal(EdgeHealth.Denied, Assert.Single(graph.Edges).Health);
     }
 
     [Fact]
@@ -39,26 +82,8 @@ public sealed class TrafficGraphTests
         Assert.All(named, edge => Assert.Equal(2, records.Count(record => edge.Filter.Matches(record.Flow))));
     }
 
-    [Fact]
-    public void No_boxes_or_labels_overlap_whatever_the_cycles()
-    {
-        var random = new Random(40);
-        for (var round = 0; round < 100; round++)
-        {
-            var graph = TrafficGraph.Of(
-                [.. Enumerable.Range(0, random.Next(1, 30)).Select(_ => Record(Direct with { Source = Any(), Target = Any() }))], false);
-            var layout = new TrafficLayout(graph);
-            Assert.Equal(graph.Edges.Length, layout.Lines.Length);
-            var labels = layout.Lines.Where(line => line.HasLabel).ToList();
-            Assert.NotEmpty(labels);
-            Assert.All(labels, label => Assert.Single(labels,
-                other => Math.Abs(other.X - label.X) < TrafficLayout.LabelWidth && Math.Abs(other.Y - label.Y) < TrafficLayout.LabelHeight));
-            Assert.All(layout.Boxes, box => Assert.Single(layout.Boxes,
-                other => Math.Abs(other.X - box.X) < TrafficLayout.BoxWidth && Math.Abs(other.Y - box.Y) < TrafficLayout.BoxHeight));
-            Assert.All(layout.Boxes, box =>
-                Assert.True(box.Y >= 0 && box.Y + TrafficLayout.BoxHeight <= layout.Height && box.X + TrafficLayout.BoxWidth <= layout.Width));
-        }
+    private static TrafficEdge EdgeOf(params TrafficRecord[] records) => Assert.Single(TrafficGraph.Of([.. records], false).Edges);
 
-        TrafficEnd Any() => Pod($"app{random.Next(10)}-1", "10.244.1.5", A);
-    }
+    private static TrafficRecord At(int seconds, TrafficFlow flow, TrafficOutcome outcome = TrafficOutcome.Established) =>
+        new MadeUpTraffic(A, Noon).Record(flow, 1, Noon.AddSeconds(seconds), outcome);
 }

@@ -54,7 +54,7 @@ public sealed class DryRunFormTests : BunitContext, IAsyncLifetime
             Assert.Equal("✗ 1 connection would break", page.Find(".badge.bad").TextContent);
             Assert.Equal(["Service default/db", "workload default/db", "workload default/web"],
                 page.FindAll(".vertex title").Select(title => title.TextContent).Order(StringComparer.Ordinal));
-            Assert.Equal("✗ break", page.Find(".edge.denied text").TextContent);
+            Assert.Equal("✗ break", page.Find(".edge-label.Denied text").TextContent);
             Assert.Contains("old.yaml: Service default/db is deleted", page.Find("tbody").TextContent, StringComparison.Ordinal);
             Assert.Equal(("→ keep it", "new.yaml: Secret key is added"), (page.Find(".remedy").TextContent, page.Find("details li").TextContent));
         });

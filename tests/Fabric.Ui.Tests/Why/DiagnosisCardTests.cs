@@ -29,7 +29,9 @@ public sealed class DiagnosisCardTests
         var card = context.Render<DiagnosisCard>(parameters => parameters.Add(p => p.IsOfCluster, true));
 
         card.WaitForAssertion(() => Assert.Equal("Port scans: shop/web → shop/db (40 ports).", card.Find("li").TextContent));
-        Assert.Equal(["tcp/5432.", "tcp/9000."], card.FindAll("summary").Select(summary => summary.TextContent.Split(' ')[^1]));
+        Assert.Equal(["tcp/5432.", "tcp/9000."], card.FindAll("summary").Select(summary => summary.TextContent.Trim().Split(' ')[^1]));
+        Assert.Equal("✗ 2 ongoing failures", card.Find("h2").TextContent);
+        Assert.Equal(["shop/web → shop/db (tcp/5432)", "shop/web → shop/db (tcp/9000)"], card.FindAll("summary strong").Select(pair => pair.TextContent));
 
         void Record(TrafficOutcome outcome, long count, params IEnumerable<TrafficFlow> flows)
         {
