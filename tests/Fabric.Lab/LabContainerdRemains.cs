@@ -62,7 +62,8 @@ public static class LabContainerdRemains
         foreach (var bundle in Directory.Exists(bundles) ? Directory.GetDirectories(bundles) : [])
         {
             var address = Path.Combine(bundle, "address");
-            if (File.Exists(address) && File.ReadAllText(address).Trim() is ['u', 'n', 'i', 'x', ':', '/', '/', .. var socket])
+            // A containerd with a host of its own has the socket there, and this machine may not even have the folder.
+            if (File.Exists(address) && File.ReadAllText(address).Trim() is ['u', 'n', 'i', 'x', ':', '/', '/', .. var socket] && File.Exists(socket))
                 File.Delete(socket);
         }
     }
