@@ -1,4 +1,3 @@
-using System.Net;
 using System.Text;
 using System.Text.Json.Nodes;
 using Fabric.Lab;
@@ -14,10 +13,7 @@ public class KubeletLab : IAsyncLifetime
     /// <summary>Its classes run one after the other: the machine has one way to a lab's nodes.</summary>
     public const string Users = "kubelets";
 
-    internal const string ServerAddress = "10.90.0.210";
-
-    // From there the API server asks the kubelets.
-    private const string OutsideAddress = "10.90.0.211";
+    internal const string ServerAddress = LabCluster.ServerAddress;
 
     internal const string ClusterCidr = "10.244.0.0/16";
 
@@ -26,17 +22,15 @@ public class KubeletLab : IAsyncLifetime
     private readonly List<IDisposable> _made = [];
     private readonly List<LabKubelet> _kubelets = [];
     private readonly List<ILabNode> _nodes = [];
-    private LabKubernetes? _cluster;
-    private LabUnderlay? _underlay;
-    private LabRelay? _relay;
+    private LabCluster? _cluster;
 
     public IReadOnlyList<LabKubelet> Kubelets => _kubelets;
 
     public IReadOnlyList<ILabNode> Nodes => _nodes;
 
-    public LabKubernetes Cluster => _cluster!;
+    public LabKubernetes Cluster => _cluster!.ControlPlane;
 
-    public LabUnderlay Underlay => _underlay!;
+    public LabUnderlay Underlay => _cluster!.Underlay;
 
     protected virtual string PodCidrs => ClusterCidr;
 
@@ -54,18 +48,7 @@ public class KubeletLab : IAsyncLifetime
     {
         if (Missing is not null)
             return Task.CompletedTask;
-        var underlay = _underlay = Keep(LabUnderlay.Create(ipv6: HasIpv6Underlay));
-        underlay.ConnectOutside(OutsideAddress);
-        // The API server also connects to the kubelets, so one outside the guest joins their link.
-        var isOutsideOfGuest = LabRemoteControl.Server is not null;
-        if (isOutsideOfGuest)
-            underlay.TakeNic("eth0");
-        _cluster = Keep(LabKubernetes.StartForNodes(ServerAddress, PodCidrs, ServiceCidrs, [.. ServerArguments]));
-        if (!isOutsideOfGuest)
-        {
-            underlay.Namespace.Ip("address", "add", $"{ServerAddress}/24", "dev", LabUnderlay.Device);
-            _relay = new LabRelay(underlay.Namespace, IPAddress.Parse(ServerAddress), _cluster.Port, _cluster.Port);
-        }
+        _cluster = LabCluster.Start(PodCidrs, ServiceCidrs, HasIpv6Underlay, ServerArguments);
         for (var i = 0; i < 2; i++)
             AddNode();
         return Task.CompletedTask;
@@ -76,8 +59,8 @@ public class KubeletLab : IAsyncLifetime
         _made.Reverse();
         foreach (var thing in _made)
             thing.Dispose();
-        if (_relay is not null)
-            await _relay.DisposeAsync();
+        if (_cluster is not null)
+            await _cluster.DisposeAsync();
     }
 
     /// <summary>
@@ -108,14 +91,15 @@ public class KubeletLab : IAsyncLifetime
     public void AddNode()
     {
         var node = Keep(NewNode(Underlay));
-        // The route for service addresses, until kube-proxy's rules give them a destination.
-        node.Namespace.Ip("route", "replace", "default", "via", ServerAddress);
         StartProxy(node);
-        var kubelet = Keep(LabKubelet.Start(node, Cluster, HasImmutableHosts));
+        var kubelet = Keep(_cluster!.Join(node, HasImmutableHosts));
         Load(kubelet.Runtime);
         _nodes.Add(node);
         _kubelets.Add(kubelet);
     }
+
+    /// <summary>Prepares the first node for the chart's history server.</summary>
+    public void PrepareHistoryServer() => _cluster!.PrepareHistoryServer(Nodes[0], Kubelets[0]);
 
     /// <summary>One by one, because kubectl does not wait for the creation of several objects.</summary>
     public void WaitForNodeObjects() => _nodes.ForEach(node => Cluster.Kubectl("wait", "--for=create", $"node/{node.Name}", "--timeout=120s"));
