@@ -28,7 +28,7 @@ public sealed class GuideExampleTests(GuideLab lab)
         var (web, db) = ((await lab.RunningAsync("web"))[0], (await lab.RunningAsync("db"))[0]);
         using var server = LabTraffic.Serve(db.Network!, Port, "db");
         Assert.Null(await LabTraffic.AskAsync(web.Network!, $"{db.Addresses[0]}", Port));
-        lab.Manual.Run("guides/why.md", "Ask about a connection");
+        lab.Manual.Run("guides/why.md", "A policy denies it");
         Assert.Contains("attachment requested", lab.Manual.Run("operate/history.md", "Share a journal"), StringComparison.Ordinal);
 
         lab.Manual.Run("guides/network-policies.md", "Log dropped packets");

@@ -26,7 +26,8 @@ internal static class Shards
         ("talos", 10, Needs.Images, ["Helm/Talos"]),
         ("migration", 15, Needs.Images, ["*/FlannelMigration", "Kubelet"]),
         ("cilium-migration", 15, Needs.Images, ["*/CiliumMigration"]),
-        ("guides", 20, Needs.Images, ["GuideExample", "Routing/RoutingGuide", "Services/KubeletService", "Egress/KubeletEgress", "WhatIf/KubeletWhatIf"]),
+        ("guides", 20, Needs.Images,
+            ["GuideExample", "Routing/RoutingGuide", "Services/KubeletService", "Egress/KubeletEgress", "WhatIf/KubeletWhatIf", "Diagnosis/KubeletWhy"]),
         ("ip-pools-guide", 10, Needs.Images, ["IpPools/KubeletPool"]),
         ("ip-pools", 10, Needs.None, ["IpPools/*"]),
         ("packages", 10, Needs.Images | Needs.Package, ["Image", "ImageContent", "Package"]),
@@ -49,7 +50,7 @@ internal static class Shards
         ("routing", 15, Needs.None, ["Routing/*", "Bgp/*"]),
         ("compatibility", 15, Needs.ReleasedAgent, ["Compatibility/*", "SecondaryInterfaces", "*Network"]),
         ("membership", 15, Needs.None, ["AgentCluster", "Cluster", "Etcd", "Kubernetes*", "Membership", "TroubledApi", "Monitoring/*"]),
-        ("recovery", 15, Needs.None, ["Agent*", "Crash", "Journal*", "OvsRestart", "Past", "StoreRecovery", "Trace", "Cause", "Verify"]),
+        ("recovery", 15, Needs.None, ["Agent*", "Crash", "Journal*", "OvsRestart", "Past", "Store*", "Trace", "Cause", "Verify"]),
     ];
 
     public static IReadOnlyList<Part> Of(Checkout checkout)

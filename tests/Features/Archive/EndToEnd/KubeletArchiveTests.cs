@@ -1,9 +1,10 @@
 using Fabric.Archive;
+using Fabric.EndToEnd.Incidents;
 using Fabric.Lab;
 
 namespace Fabric.EndToEnd;
 
-/// <summary>The guide's example with real kubelets: the chart's server, its certificates and its volume.</summary>
+/// <summary>The guides' examples with real kubelets: the chart's server, its certificates and its volume.</summary>
 [Collection(KubeletLab.Users)]
 [Trait("Tier", "all")]
 [Trait("Feature", "archive")]
@@ -19,12 +20,12 @@ public sealed class KubeletArchiveTests(GuideLab lab) : IClassFixture<GuideLab>
         var certificate = ReadCertificate();
         manual.Shell("helm upgrade fabric charts/fabric -n fabric-system --reset-then-reuse-values");
         Assert.Equal(certificate, ReadCertificate());
-        manual.Run("guides/teams.md", "Grant access");
+        await FollowTeamsGuideAsync();
+        manual.Shell("kubectl create rolebinding alice-fabric -n default --clusterrole fabric-namespace-viewer --user alice");
         var alice = lab.Cluster.KubeconfigFor("alice", isLocal: true);
 
         lab.Cluster.Apply("{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {name: lock, namespace: default}, spec: {podSelector: {}}}");
-        var pods = await lab.PodsAsync("web", "db");
-        var (client, server) = (pods[2], pods[3]);
+        var (client, server) = (await StartPodAsync("report", doomed), await StartPodAsync("db", doomed));
         await LabWait.UntilAsync(async () => await LabTraffic.AskAsync(client.Network!, $"{server.Addresses[0]}", 80) is null
             && Ask("observe --since 1h --verdict denied").Contains(server.Name, StringComparison.Ordinal), "the denial is recorded", s_deadline);
 
@@ -32,9 +33,10 @@ public sealed class KubeletArchiveTests(GuideLab lab) : IClassFixture<GuideLab>
         manual.Shell($"kubectl label node {kept} kept=yes");
         manual.Shell("helm upgrade fabric charts/fabric -n fabric-system --reset-then-reuse-values --set nodeSelector.kept=yes");
         lab.WaitForAgents();
-        manual.Shell($"kubectl delete node {doomed}; kubectl delete daemonset web db; kubectl delete pod {client.Name} {server.Name} --force --ignore-not-found");
+        manual.Shell($"kubectl delete node {doomed}; kubectl delete pod {client.Name} {server.Name} --force --ignore-not-found");
         LabWait.Until(() => Ask($"why {client.Name} {server.Name}:80").Contains("when its pod ended: NetworkPolicy default/lock denies it", StringComparison.Ordinal),
             "the archive has the cause", s_deadline);
+        manual.Run("guides/history-server.md", "Ask about a deleted node");
 
         // An unavailable APIService would block this for as long as the server is down.
         manual.Shell("kubectl create namespace short; kubectl scale -n fabric-system deployment/fabric-history --replicas 0");
@@ -45,4 +47,23 @@ public sealed class KubeletArchiveTests(GuideLab lab) : IClassFixture<GuideLab>
 
         string Ask(string question) => manual.Shell($"kubectl fabric --kubeconfig {alice} {question} 2>&1 || true");
     });
+
+    private async Task FollowTeamsGuideAsync()
+    {
+        const string Guide = "guides/teams.md";
+        lab.Manual.Run(Guide, "Grant access");
+        lab.Manual.Run(Guide, "Start two teams' pods");
+        var web = (await lab.RunningAsync("web", ns: "shop"))[0].Network!;
+        lab.Manual.Shell("kubectl wait -n bank --for=condition=Ready pod/vault --timeout=2m");
+        var vault = lab.Manual.Shell("kubectl get service vault -n bank -o jsonpath={.spec.clusterIP}").Trim();
+        await using (new BackgroundLoop(TimeSpan.FromSeconds(1), () => LabTraffic.AskAsync(web, vault, 80)))
+            lab.Manual.Run(Guide, "Ask");
+        lab.Manual.Run(Guide, "See who asked");
+    }
+
+    private async Task<LabSandbox> StartPodAsync(string name, string node)
+    {
+        lab.Manual.Shell($$"""kubectl run {{name}} --image nginx:1.27 --overrides '{"spec": {"nodeName": "{{node}}"} }'""");
+        return (await lab.RunningAsync(name))[0];
+    }
 }

@@ -52,8 +52,13 @@ public sealed class KubeletPoolTests(RoutingGuideLab lab) : IClassFixture<Routin
         Assert.Single(macs);
         Assert.Equal(2, nodes.Distinct().Count());
         Assert.Matches($"(?s){string.Join(".*", nodes)}", manual.Shell($"kubectl fabric ip history {Fixed}"));
-        // The pool goes only after the garbage collector has deleted the claim.
-        manual.Shell("kubectl delete -f databases.yaml --timeout 3m");
+        manual.Run(Guide, "Find who had an address");
+        manual.Run(Guide, "Choose a pod's address");
+        manual.Run(Guide, "Give a namespace its own subnet");
+        manual.Run(Guide, "Add addresses for full nodes");
+        manual.Run(Guide, "Change or delete a pool");
+        // The pool goes only after the garbage collector has deleted the claim that Fabric created.
+        manual.Shell("kubectl delete -f databases.yaml -f claim.yaml --timeout 3m");
     });
 
     private static async Task AskRepeatedlyAsync(LabNamespace client, ConcurrentQueue<string?> answers, CancellationToken end)
