@@ -34,6 +34,7 @@ internal static class KubectlPlugin
             (node, args) = (named, args[2..]);
         else if (args is [var joined, ..] && joined.StartsWith("--node=", StringComparison.Ordinal))
             (node, args) = (joined["--node=".Length..], args[1..]);
+        node = node is null ? null : CommonOptions.WithoutNodeKind(node);
         args = WithNamespaceLast(args);
         var isWebUi = args is [UiCommand.Name, ..];
         if (isWebUi && serveUi is null)
@@ -60,11 +61,13 @@ internal static class KubectlPlugin
         }
         (args, var input) = await call.PrepareRemoteCallAsync();
         string[] terminal = input is not null ? ["-i"] : Console.IsInputRedirected || Console.IsOutputRedirected ? [] : ["-it"];
-        using var command = kubectl.Start(
-            ["exec", "-n", Namespace, .. terminal, pod, "-c", "fabric-node", "--", "fabric", .. args], captureStdout: false, hasInput: input is not null);
+        using var command = kubectl.Start(["exec", "-n", Namespace, .. terminal, pod, "-c", "fabric-node", "--", "fabric", .. args],
+            captureStdout: false, hasInput: input is not null, captureStderr: true);
+        await using var errors = Console.OpenStandardError();
+        var forwarding = KubectlErrors.ForwardAsync(command.StandardError.BaseStream, errors);
         if (input is not null)
             await Kubectl.WriteStdinAsync(command, input);
-        await command.WaitForExitAsync();
+        await Task.WhenAll(forwarding, command.WaitForExitAsync());
         return command.ExitCode;
     }
 
@@ -72,6 +75,7 @@ internal static class KubectlPlugin
     private static string[] WithNamespaceLast(string[] args) => args switch
     {
         ["-n" or "--namespace", _, _, ..] => [.. args[2..], .. args[..2]],
+        ["-A" or "--all-namespaces", _, ..] => [.. args[1..], args[0]],
         [var first, _, ..] when first is ['-', 'n', _, ..] || first.StartsWith("--namespace=", StringComparison.Ordinal) => [.. args[1..], first],
         _ => args,
     };

@@ -12,6 +12,6 @@ public sealed class CommandException(int exitCode, string message, Exception? in
     /// <summary>The message as it is printed. A line break within a line comes from a value, and is escaped.</summary>
     public IReadOnlyList<string> Lines { get; } = [message];
 
-    /// <summary>Whether an agent has answered with HTTP 404, for an unknown path or object.</summary>
+    /// <summary>Whether a name or a path is unknown, as when an agent answers with HTTP 404.</summary>
     public bool IsNotFound { get; init; }
 }

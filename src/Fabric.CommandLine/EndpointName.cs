@@ -31,7 +31,7 @@ public sealed partial record EndpointName(EndpointKind Kind, string Namespace, s
 
     public IpAddress? Address { get; private init; }
 
-    public ushort? Port { get; private init; }
+    public ushort? Port { get; init; }
 
     /// <summary>The kind as it was written. Without a namespace before it, it may be a namespace itself, as in <c>job/runner</c>.</summary>
     public string? KindPrefix { get; private init; }
@@ -49,6 +49,10 @@ public sealed partial record EndpointName(EndpointKind Kind, string Namespace, s
         EndpointKind.Node => NameKinds.Node,
         _ => NameKinds.Workload,
     };
+
+    /// <summary>The pods that the name may mean as it stands, as NAMESPACE/NAME. A namespace that is named like a kind comes first.</summary>
+    public IEnumerable<string> PodKeys => new[] { KindPrefix, Kind is EndpointKind.Any or EndpointKind.Pod && Namespace != AnyNamespace ? Namespace : null }
+        .OfType<string>().Select(ns => $"{ns}/{Name}");
 
     private bool IsUrl { get; init; }
 
@@ -72,6 +76,15 @@ public sealed partial record EndpointName(EndpointKind Kind, string Namespace, s
         ? option ?? Port
         : throw new CommandException(ExitCode.Usage, $"{this} has the port {Port}, and --port is {option}: leave out one of them");
 
+    /// <summary>Whether an object's NAMESPACE/NAME has this namespace and name, whatever its kind.</summary>
+    public bool HasKey(string? key) => NameInNamespace(key) == Name;
+
+    /// <summary>Whether this is the name of the pod NAMESPACE/NAME.</summary>
+    public bool IsPod(string? key) => Kind is EndpointKind.Any or EndpointKind.Pod && HasKey(key) || KindPrefix is not null && key == $"{KindPrefix}/{Name}";
+
+    /// <summary>Whether this is the name of a workload that the pod NAMESPACE/NAME belongs to.</summary>
+    public bool HasPod(string? key) => PossibleKinds.HasFlag(NameKinds.Workload) && NameInNamespace(key) is { } pod && PodNames.BelongsTo(pod, Kind, Name);
+
     public override string ToString() => Kind switch
     {
         EndpointKind.Address or EndpointKind.Domain => Name,
@@ -79,6 +92,8 @@ public sealed partial record EndpointName(EndpointKind Kind, string Namespace, s
         EndpointKind.Node => $"node {Name}",
         _ => $"{Kind} {Namespace}/{Name}",
     };
+
+    private string? NameInNamespace(string? key) => key?.Split('/') is [var ns, var name] && (ns == Namespace || Namespace == AnyNamespace) ? name : null;
 
     private static EndpointName? ParseWithPort(string text, string ns, out bool isPortValid)
     {

@@ -57,7 +57,26 @@ public sealed class CauseCommandTests
     }
 
     [Theory]
-    [InlineData(2, "'pod' is not an IPv4 or IPv6 address", "explain", "ip", "pod")]
+    [InlineData("timeline default/db-0", "timeline sts/db")]
+    [InlineData("timeline default/db-0", "timeline 9b8a7c")]
+    [InlineData("explain port default/db-0", "explain port db-0 -n default")]
+    [InlineData("explain port default/web-0 --at 2026-05-04T03:02:31Z", "explain port default/web --at 2026-05-04T03:02:31Z")]
+    [InlineData("events --pod default/web-0", "events sts/web")]
+    [InlineData("events --pod default/db-0 --limit 3", "events db -A -n 3")]
+    [InlineData("explain ip 10.244.1.3", "explain ip pod/db-0")]
+    [Trait("Tier", "release")]
+    public async Task Each_name_of_a_pod_gives_the_same_answer(string qualified, string other)
+    {
+        await using var story = await Story.TellAsync();
+
+        var runs = await Task.WhenAll(new[] { qualified, other }.Select(line => CliBinary.RunAsync(NoAgent, [.. line.Split(' '), "--journal", story.Path])));
+
+        Assert.NotEqual("", runs[0].Stdout);
+        Assert.Equal(runs[0], runs[1]);
+    }
+
+    [Theory]
+    [InlineData(2, "ADDRESS 'deploy/web' is a workload: name a pod", "explain", "ip", "deploy/web")]
     [InlineData(2, "--port and --proto need a name", "why", "--port", "80")]
     [InlineData(2, "'web-0' can't be looked up in all namespaces", "why", "web-0", "-A")]
     [InlineData(2, "'nw_dst=' does not name a flow", "explain", "flow", "nw_dst=")]

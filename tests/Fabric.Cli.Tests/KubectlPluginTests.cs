@@ -77,6 +77,21 @@ public sealed class KubectlPluginTests : IDisposable
     public async Task The_namespace_may_come_before_the_command(string arguments, string option) =>
         Assert.EndsWith($"-- fabric observe {option}\n", (await RunAsync("x7 node-b True\n", arguments.Split(' '))).Asked, StringComparison.Ordinal);
 
+    [Theory]
+    [InlineData("trace deploy/web svc/db", "trace deploy/web svc/db --default-namespace shop")]
+    [InlineData("-A observe web", "observe web -A")]
+    [InlineData("-n bank events -n 20", "events --limit 20 -n bank")]
+    public async Task Unqualified_names_are_in_kubectls_current_namespace(string arguments, string sent) =>
+        Assert.EndsWith($"-- fabric {sent}\n", (await RunAsync("x7 node-b True\n", arguments.Split(' '))).Asked, StringComparison.Ordinal);
+
+    [Fact]
+    public async Task A_negative_answer_has_its_exit_code_and_no_remark_of_kubectl()
+    {
+        var run = await RunAsync("negative node-b True\n", "status");
+
+        Assert.Equal((1, "not ready\n"), (run.ExitCode, run.Stderr));
+    }
+
     [Fact]
     public async Task Policies_to_test_are_read_on_this_machine()
     {
@@ -115,6 +130,7 @@ public sealed class KubectlPluginTests : IDisposable
             [ "$1" != config ] || exec echo shop
             [ "$4" != hanging ] || exec sleep 600
             [ "$4" != failing ] || { echo 'no route to host' >&2; exit 1; }
+            [ "$4" != negative ] || { printf 'not ready\ncommand terminated with exit code 1\n' >&2; exit 1; }
             [ "$9" != --version ] || exit 0
 
             """

@@ -3,6 +3,7 @@ using System.Text.Json;
 using Fabric.CommandLine;
 using Fabric.CommandLine.Commands;
 using Fabric.CommandLine.Output;
+using Fabric.CommandLine.Sources;
 using Fabric.History;
 using Fabric.Messages;
 
@@ -18,7 +19,8 @@ internal sealed class DiffCommand(CommonOptions common)
         Description = "The second moment. Default: the newest in the journal",
         Arity = ArgumentArity.ZeroOrOne,
     };
-    private readonly Option<string?> _pod = new("--pod") { Description = "Show only this pod's port, addresses and flows", HelpName = "NAMESPACE/NAME" };
+    private readonly NameOption _pod = new("--pod", "Show only the ports, addresses and flows of", NameKinds.Pods | NameKinds.Address);
+    private readonly NamespaceOptions _namespaces = new(common, NamespaceUse.Filter);
     private readonly Option<string?> _node = new("--node") { Description = "Show only this other node and the flows to its pods", HelpName = "NAME" };
     private readonly Option<bool> _flows = new("--flows") { Description = "Show only flows" };
 
@@ -30,6 +32,7 @@ internal sealed class DiffCommand(CommonOptions common)
         {
             _from, _to, _pod, _node, _flows, _history.Journals,
         };
+        _namespaces.AddTo(command);
         command.SetAction(RunAsync);
         return command;
     }
@@ -39,17 +42,39 @@ internal sealed class DiffCommand(CommonOptions common)
         var now = DateTimeOffset.UtcNow;
         var from = HistoryOptions.ParseBound(parsed.GetValue(_from), _from.Name, now)!;
         var to = HistoryOptions.ParseBound(parsed.GetValue(_to), _to.Name, now);
-        NodeName? node = parsed.GetValue(_node) is not { } name ? null
-            : NodeName.TryParse(name, null, out var nodeName) ? nodeName
-            : throw new CommandException(ExitCode.Usage, $"--node '{name}' is not a valid node name: {NodeName.Validate(name)}");
-        await using var history = await _history.OpenOneAsync(parsed, cancellationToken);
-        var result = await NodeDifference.ComputeAsync(
-            history, from, to, new DiffScope(parsed.GetValue(_pod), node, parsed.GetValue(_flows)), cancellationToken);
+        NodeName? node = parsed.GetValue(_node) is { } name ? CommonOptions.ParseNode(name) : null;
+        var pods = await FindPodsAsync(parsed, from, to, cancellationToken);
+        var scope = new DiffScope(null, node, parsed.GetValue(_flows)) { Pods = pods?.Subjects.ToHashSet() };
+        await using var journals =
+            await JournalSet.OpenAsync(pods?.Journals ?? [await _history.FindOneAsync(parsed, cancellationToken)], cancellationToken);
+        journals.RequireCommonTime(from);
+        journals.RequireCommonTime(to);
         await using var output = StdoutStream.Buffered();
-        if (common.IsJson(parsed))
-            output.Write($"{JsonSerializer.Serialize(result, AdminJson.Default.DiffResult)}\n");
-        else
+        foreach (var (index, history) in journals.Histories.Index())
+        {
+            var result = await NodeDifference.ComputeAsync(history, from, to, scope, cancellationToken);
+            if (common.IsJson(parsed))
+            {
+                output.Write($"{JsonSerializer.Serialize(result, AdminJson.Default.DiffResult)}\n");
+                continue;
+            }
+            if (index > 0)
+                output.WriteLine();
+            if (journals.Histories.Count > 1)
+                output.WriteLine($"{result.Node}:");
             DiffView.Write(result, output, now);
+        }
         return ExitCode.Ok;
+    }
+
+    /// <returns>Null if the command is not limited to pods.</returns>
+    private async Task<FoundPods?> FindPodsAsync(ParseResult parsed, EventBound from, EventBound? to, CancellationToken cancellationToken)
+    {
+        var scope = _namespaces.Read(parsed);
+        // An event's number belongs to the queried node.
+        var search = new PodSearch(_history, parsed, cancellationToken) { Range = (from, to), StaysOnNode = (from.Ordering ?? to?.Ordering) is not null };
+        return scope.ReadSelection(parsed, _pod) is { } selection ? await search.FindAsync(selection)
+            : scope.Selected is { } ns ? await search.FindNamespaceAsync(ns)
+            : null;
     }
 }

@@ -1,19 +1,25 @@
+using System.Collections.Immutable;
 using System.CommandLine;
-using System.Text.Json;
+using System.Text.RegularExpressions;
 using Fabric.CommandLine;
 using Fabric.CommandLine.Commands;
 using Fabric.CommandLine.Output;
 using Fabric.CommandLine.Sources;
+using Fabric.History;
 using Fabric.Messages;
 
 namespace Fabric.Cli;
 
-/// <summary><c>fabric events</c>: prints events from an agent, from journal files, or from the cluster's archive of journals.</summary>
-internal sealed class EventsCommand(CommonOptions common)
+/// <summary><c>fabric events</c>: selects events by names and conditions.</summary>
+internal sealed partial class EventsCommand(CommonOptions common)
 {
+    public const string Name = "events";
+
     private const int DefaultLimit = 100;
 
-    private readonly Option<string?> _pod = new("--pod") { Description = "Show one pod's events", HelpName = "NAMESPACE/NAME" };
+    private readonly NameArgument _subject = new("NAME", "Show only the events about", NameKinds.Source) { Arity = ArgumentArity.ZeroOrOne };
+    private readonly NameOption _pod = new("--pod", "Show only the events of", NameKinds.Pods | NameKinds.Address);
+    private readonly NamespaceOptions _namespaces = new(common, NamespaceUse.Filter);
     private readonly Option<string?> _container = new("--container")
     {
         Description = "Show one container's events. The first characters of its id are enough",
@@ -37,9 +43,9 @@ internal sealed class EventsCommand(CommonOptions common)
     };
     private readonly Option<string?> _since = new("--since") { Description = "Show events since this time: 10m ago, 2026-05-04T03:02:01Z or #1234", HelpName = "WHEN" };
     private readonly Option<string?> _until = new("--until") { Description = "Show events up to this time", HelpName = "WHEN" };
-    private readonly Option<int> _limit = new("--limit", "-n")
+    private readonly Option<int> _limit = new("--limit")
     {
-        Description = $"Show this many of the newest events, 1 to {EventQuery.MaxLimit}",
+        Description = $"Show this many of the newest events, 1 to {EventQuery.MaxLimit}. -n with a number means the same",
         HelpName = "N",
         DefaultValueFactory = _ => DefaultLimit,
     };
@@ -48,160 +54,98 @@ internal sealed class EventsCommand(CommonOptions common)
 
     public static Command Create(CommonOptions common) => new EventsCommand(common).Create();
 
+    /// <summary>Rewrites <c>-n 20</c> as <c>--limit 20</c>. With any other value, <c>-n</c> is the namespace, as in all commands.</summary>
+    public static string[] ExpandShortLimit(string[] args)
+    {
+        var expanded = new List<string>();
+        foreach (var (index, argument) in args.Index())
+        {
+            var match = ShortLimit().Match(argument);
+            var (flags, number) = (match.Groups["flags"].Value, match.Groups["number"].Value);
+            var isLimit = match.Success && (number.Length > 0 || args.ElementAtOrDefault(index + 1) is [_, ..] next && next.All(char.IsAsciiDigit));
+            if (isLimit && flags.Length > 0)
+                expanded.Add($"-{flags}");
+            expanded.Add(!isLimit ? argument : number.Length > 0 ? $"--limit={number}" : "--limit");
+        }
+        return [.. expanded];
+    }
+
+    [GeneratedRegex(@"\A-(?<flags>[fv]*)n([=:]?(?<number>[0-9]+))?\z", RegexOptions.ExplicitCapture)]
+    private static partial Regex ShortLimit();
+
     private Command Create()
     {
-        var command = new Command("events",
+        var command = new Command(Name,
             "Shows this node's events: time, milliseconds since the request's previous event, entity, event.")
         {
-            _pod, _container, _node, _entity, _correlation, _kind, _since, _until, _limit, _follow, _history.Journals,
+            _subject, _pod, _container, _node, _entity, _correlation, _kind, _since, _until, _limit, _follow, _history.Journals,
         };
+        _namespaces.AddTo(command);
         command.SetAction(RunAsync);
         return command;
     }
 
     private async Task<int> RunAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
-        var now = DateTimeOffset.UtcNow;
-        var query = ParseQuery(parsed, now);
+        var (now, scope) = (DateTimeOffset.UtcNow, _namespaces.Read(parsed));
+        if (parsed.GetValue(_subject) is not null && parsed.GetValue(_pod) is not null)
+            throw new CommandException(ExitCode.Usage, "NAME and --pod mean the same: give one of them");
+        var (query, selection) = (ParseQuery(parsed, now), scope.ReadSelection(parsed, _subject) ?? scope.ReadSelection(parsed, _pod));
+        if (selection?.Name is { Kind: EndpointKind.Node } node)
+        {
+            query = query.Node is null ? query with { Node = CommonOptions.ParseNode(node.Name) }
+                : throw new CommandException(ExitCode.Usage, $"{selection.Text} and --node mean the same: give one of them");
+            selection = null;
+        }
         // New events may take arbitrarily long, so a progress line would be misleading.
         if (query.Follow)
             ProgressLine.End();
         await using var output = StdoutStream.Buffered();
-        if (parsed.GetValue(_history.Journals) is { Length: > 0 } journals)
+        var listing = new EventListing(common, _history, parsed, output, now, cancellationToken);
+        if (selection is not null)
+            return await ShowNamedAsync(listing, query, selection, parsed, cancellationToken);
+        if (scope.Selected is not { } ns)
+            return await listing.ShowAsync(query);
+        if (query.Follow)
+            throw new CommandException(ExitCode.Usage, "--follow supports one pod or one node: name a pod, or leave out -n");
+        using var lookup = await _history.OpenLookupAsync(parsed, query.Since, query.Until, cancellationToken);
+        return await listing.ShowAsync(query, NameLookups.Limit(await lookup.ListPodsAsync(ns)));
+    }
+
+    private async Task<int> ShowNamedAsync(
+        EventListing listing, EventQuery query, NameSelection selection, ParseResult parsed, CancellationToken cancellationToken)
+    {
+        var name = selection.Name!;
+        var isQualifiedPod = name.Kind == EndpointKind.Any && name.PodKeys.Contains(selection.Text) && selection.KindError is null;
+        // A pod's events are found by its name as far back as the journal goes. To follow them, the pod need not exist yet.
+        var exitCode = ExitCode.Ok;
+        foreach (var pod in query.Follow && !isQualifiedPod ? [] : name.PodKeys)
         {
-            if (query.Follow)
-                throw new CommandException(ExitCode.Usage, "--follow needs the agent: it can't follow a journal file");
-            await PrintJournalsAsync(journals, query, parsed, output, now, cancellationToken);
-            return ExitCode.Ok;
+            exitCode = await listing.ShowAsync(query with { Pod = pod });
+            if (listing.Count > 0 || exitCode != ExitCode.Ok || query.Follow)
+                return exitCode;
         }
-        if (parsed.GetValue(common.AllNodes))
-            return await QueryAllNodesAsync(query, parsed, output, now, cancellationToken);
-        using var localAgent = common.Connect(parsed);
-        var node = await FindNodeAsync(localAgent, query, cancellationToken);
-        if (node is { } other && !query.Follow && await TryReadArchiveAsync(localAgent, other, query, parsed, output, now, cancellationToken))
-            return ExitCode.Ok;
-        using var remote = node is null ? null : new AgentClient(parsed.GetValue(common.AdminSocket)!, node);
-        var agent = remote ?? localAgent;
-        await using var response = agent.GetLinesAsync(AdminPaths.Events + EventQueryText.Format(query), cancellationToken)
-            .GetAsyncEnumerator(cancellationToken);
-        bool hasLine;
+        ImmutableArray<NamedInstance> pods;
         try
         {
-            hasLine = await response.MoveNextAsync();
+            using var lookup = await _history.OpenLookupAsync(parsed, query.Since, query.Until, cancellationToken);
+            pods = await lookup.FindPodsAsync(name);
         }
-        catch (CommandException e) when (e.ExitCode == ExitCode.Unreachable && !query.Follow && _history.GetPathsOrDefault(parsed).All(File.Exists))
+        catch (Exception e) when (isQualifiedPod && e is CommandException or HistoryException)
         {
-            var local = _history.GetPathsOrDefault(parsed);
-            ProgressLine.WriteMessage($"fabric: {e.Message.Split('\n')[0]}; reading {string.Join(", ", local)} instead");
-            await PrintJournalsAsync(local, query, parsed, output, now, cancellationToken);
-            return ExitCode.Ok;
+            // A pod without events is no error.
+            return exitCode;
         }
-        var printer = CreatePrinter(parsed, output, now, hasNodes: false);
-        for (; hasLine; hasLine = await response.MoveNextAsync())
+        catch (CommandException e) when (e.IsNotFound && selection.KindError is not null)
         {
-            if (common.IsJson(parsed))
-                output.Write($"{response.Current}\n");
-            else
-                printer.Write(AgentClient.Deserialize(response.Current, AdminJson.Default.EventEntry));
-            if (query.Follow)
-                await output.FlushAsync(cancellationToken);
+            throw selection.KindError;
         }
-        return ExitCode.Ok;
+        if (!query.Follow)
+            return await listing.ShowAsync(query, pods);
+        return pods.Where(pod => pod.IsCurrent).DefaultIfEmpty(pods[0]).ToList() is [var only]
+            ? await listing.ShowAsync(query with { Pod = only.Pod })
+            : throw new CommandException(ExitCode.Usage, $"--follow supports one pod, and {name} has several: name one, such as {pods[0].Pod}");
     }
-
-    /// <summary>Finds the remote node that has the pod, container or request; null to query the local node.</summary>
-    private static async Task<NodeName?> FindNodeAsync(AgentClient agent, EventQuery query, CancellationToken cancellationToken)
-    {
-        var subject = query.Correlation is { } request ? QuerySubject.Of(request)
-            : (query.Pod ?? query.Container) is { } name ? QuerySubject.Of(name)
-            : null;
-        return subject is null ? null : await subject.FindNodeAsync(agent, cancellationToken);
-    }
-
-    private static HistoryRange RangeOf(EventQuery query) => new(query.Since?.Time, query.Until?.Time);
-
-    private static IAsyncEnumerable<EventEntry> EventsOf(RestoredNode restored, EventQuery query, CancellationToken cancellationToken)
-    {
-        FetchedJournals.ReportGaps(restored.Gaps, restored.Node);
-        return restored.Periods.ToAsyncEnumerable().SelectMany(period => JournalFile.ReadAsync(period.Journal, query, cancellationToken));
-    }
-
-    /// <summary>Prints a node's events from the history server's archive of journals.</summary>
-    /// <returns>False if the caller should query the node's agent instead.</returns>
-    private async Task<bool> TryReadArchiveAsync(
-        AgentClient agent, NodeName node, EventQuery query, ParseResult parsed, TextOutput output, DateTimeOffset now, CancellationToken cancellationToken)
-    {
-        using var history = await ClusterHistory.OpenAsync(agent, RangeOf(query), cancellationToken);
-        if (await history.RestoreAsync(node) is not { } restored)
-            return false;
-        await WriteAsync([EventsOf(restored, query, cancellationToken)], query, parsed, output, now, cancellationToken);
-        return true;
-    }
-
-    /// <summary>Merges the events of all nodes. Agents that don't respond are reported and skipped.</summary>
-    private async Task<int> QueryAllNodesAsync(
-        EventQuery query, ParseResult parsed, TextOutput output, DateTimeOffset now, CancellationToken cancellationToken)
-    {
-        if (query.Follow)
-            throw new CommandException(ExitCode.Usage, "--follow supports only one node: omit --all-nodes");
-        using var agent = common.Connect(parsed, allowAllNodes: true);
-        var unreachable = new List<(NodeName Node, string Fault)>();
-        using var history = await ClusterHistory.OpenAsync(agent, RangeOf(query), cancellationToken);
-        var nodes = await history.ListNodesAsync();
-        var restored = await NodeQuery.ForEachAsync(nodes, history.RestoreAsync, cancellationToken);
-        FetchedJournals.ReportGaps(history.Gaps);
-        var events = nodes.Zip(restored, (node, archived) =>
-            archived is null ? EventsOfAsync(node) : EventsOf(archived, query, cancellationToken).Select(entry => entry with { Node = node }));
-        await WriteAsync([.. events], query, parsed, output, now, cancellationToken);
-        await output.FlushAsync(cancellationToken);
-        foreach (var (node, fault) in unreachable)
-            await NodeQuery.ReportNoResponseAsync(common, parsed, node, fault, cancellationToken);
-        return unreachable.Count == 0 ? ExitCode.Ok : ExitCode.Unreachable;
-
-        async IAsyncEnumerable<EventEntry> EventsOfAsync(NodeName node)
-        {
-            await using var lines = agent.GetLinesAsync(AgentClient.ProxyPath(node, AdminPaths.Events) + EventQueryText.Format(query), cancellationToken)
-                .GetAsyncEnumerator(cancellationToken);
-            while (true)
-            {
-                try
-                {
-                    if (!await lines.MoveNextAsync())
-                        yield break;
-                }
-                catch (CommandException e)
-                {
-                    unreachable.Add((node, e.Message));
-                    yield break;
-                }
-                yield return AgentClient.Deserialize(lines.Current, AdminJson.Default.EventEntry) with { Node = node };
-            }
-        }
-    }
-
-    private Task PrintJournalsAsync(
-        string[] journals, EventQuery query, ParseResult parsed, TextOutput output, DateTimeOffset now, CancellationToken cancellationToken) =>
-        WriteAsync([.. journals.Select(j => JournalFile.ReadAsync(j, query, cancellationToken))], query, parsed, output, now, cancellationToken);
-
-    /// <param name="nodes">The events of each node.</param>
-    private async Task WriteAsync(IAsyncEnumerable<EventEntry>[] nodes, EventQuery query, ParseResult parsed, TextOutput output, DateTimeOffset now,
-        CancellationToken cancellationToken)
-    {
-        if (nodes.Length > 1 && (query.Since?.Ordering ?? query.Until?.Ordering) is not null)
-            throw new CommandException(ExitCode.Usage, "event numbers differ between journals: with several journals, give --since and --until as times");
-        var printer = CreatePrinter(parsed, output, now, nodes.Length > 1);
-        var events = MergedEvents.MergeAsync(nodes, query.Limit, cancellationToken);
-        await foreach (var entry in events)
-        {
-            if (common.IsJson(parsed))
-                output.Write($"{JsonSerializer.Serialize(entry, AdminJson.Default.EventEntry)}\n");
-            else
-                printer.Write(entry);
-        }
-    }
-
-    private EventPrinter CreatePrinter(ParseResult parsed, TextOutput output, DateTimeOffset now, bool hasNodes) =>
-        new(output, parsed.GetValue(common.Verbose), hasNodes, now);
 
     private EventQuery ParseQuery(ParseResult parsed, DateTimeOffset now)
     {
@@ -212,8 +156,9 @@ internal sealed class EventsCommand(CommonOptions common)
                 parameters.Add(new(name, value));
         }
 
-        foreach (var option in new[] { _pod, _container, _node, _entity, _correlation, _kind, _since, _until })
+        foreach (var option in new[] { _container, _entity, _correlation, _kind, _since, _until })
             Add(option.Name[2..], parsed.GetValue(option));
+        Add("node", parsed.GetValue(_node) is { } node ? CommonOptions.WithoutNodeKind(node) : null);
         Add("limit", $"{parsed.GetValue(_limit)}");
         Add("follow", parsed.GetValue(_follow) ? "true" : null);
         Add("payload", parsed.GetValue(common.Verbose) || common.IsJson(parsed) ? "true" : null);

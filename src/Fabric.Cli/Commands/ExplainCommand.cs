@@ -7,45 +7,55 @@ using Fabric.History;
 namespace Fabric.Cli;
 
 /// <summary><c>fabric explain flow|port|ip|drop</c></summary>
-internal sealed class ExplainCommand(CommonOptions common, Action<Command, string[]> setExamples)
+internal sealed class ExplainCommand
 {
-    private readonly JournalQueryRunner _journalQuery = new(common);
+    private readonly CommonOptions _common;
+    private readonly Action<Command, string[]> _setExamples;
+    private readonly JournalQueryRunner _journalQuery;
+    private readonly Argument<string> _flow = new("COOKIE|MATCH") { Description = "The flow's cookie, parts of its match, or a line of a dump" };
+    private readonly NameArgument _port = new("POD|ID|IF", "The owner", NameKinds.Pods | NameKinds.Address, "a container's id", "an interface on the host");
+    private readonly NamespaceOptions _portNamespaces;
+    private readonly AddressArgument _address;
+
+    private ExplainCommand(CommonOptions common, Action<Command, string[]> setExamples)
+    {
+        var history = new HistoryOptions();
+        (_common, _setExamples, _journalQuery) = (common, setExamples, new JournalQueryRunner(common, history));
+        _portNamespaces = new NamespaceOptions(common, NamespaceUse.Names);
+        _address = new AddressArgument(common, history, NameKinds.Pod | NameKinds.Service | NameKinds.Node);
+    }
 
     public static Command Create(CommonOptions common, Action<Command, string[]> setExamples) => new ExplainCommand(common, setExamples).Create();
 
     private Command Create()
     {
-        var explain = new Command("explain", "Shows the events that led to a flow, an interface, an address or a drop, the newest first.")
-        {
-            Subcommand("flow", ("COOKIE|MATCH", "The flow's cookie, parts of its match, or a line of a dump"),
-                "Shows why a flow is on the bridge.", ExplainFlowAsync,
-                "fabric explain flow ip,nw_dst=10.244.1.3", "fabric explain flow 0xf300a1b2c3d4e5f6 --at 02:55"),
-            Subcommand("port", ("POD|ID|IF", "A pod (NAMESPACE/NAME), a container's id, or an interface on the host"),
-                "Shows the events that created or changed a pod's interface.",
-                ExplainPortAsync, "fabric explain port default/web-0", "fabric explain port fab4f1d3f3b0c5e --at -10m"),
-            Subcommand("ip", ("ADDRESS", "An IPv4 or IPv6 address"), "Shows the owner of an address (a pod, a Service or a node), and since when.",
-                ExplainAddressAsync,
-                "fabric explain ip 10.244.1.3"),
-        };
-        var drop = TraceCommand.CreateExplainDrop(common);
-        setExamples(drop, ["fabric explain drop default/web-0 default/db-0 --port 5432", "fabric explain drop default/web-0 10.244.2.7 --at 02:55"]);
-        explain.Add(drop);
-        return explain;
+        var flow = Subcommand("flow", "Shows why a flow is on the bridge.", ExplainFlowAsync,
+            "fabric explain flow ip,nw_dst=10.244.1.3", "fabric explain flow 0xf300a1b2c3d4e5f6 --at 02:55");
+        flow.Add(_flow);
+        var port = Subcommand("port", "Shows the events that created or changed a pod's interface.", ExplainPortAsync,
+            "fabric explain port default/web-0", "fabric explain port deploy/web -n shop", "fabric explain port fab4f1d3f3b0c5e --at -10m");
+        port.Add(_port);
+        _portNamespaces.AddTo(port);
+        var ip = Subcommand("ip", "Shows the owner of an address (a pod, a Service or a node), and since when.", ExplainAddressAsync,
+            "fabric explain ip 10.244.1.3", "fabric explain ip svc/db -n shop");
+        _address.AddTo(ip);
+        var drop = TraceCommand.CreateExplainDrop(_common);
+        _setExamples(drop, ["fabric explain drop deploy/web svc/db:5432 -n shop", "fabric explain drop default/web-0 10.244.2.7 --at 02:55"]);
+        return new Command("explain", "Shows the events that led to a flow, an interface, an address or a drop, the newest first.") { flow, port, ip, drop };
     }
 
-    private Command Subcommand(string name, (string Name, string Description) argument, string description,
-        Func<string, ParseResult, CancellationToken, Task<int>> run, params string[] examples)
+    private Command Subcommand(string name, string description, Func<ParseResult, CancellationToken, Task<int>> run, params string[] examples)
     {
-        var input = new Argument<string>("what") { HelpName = argument.Name, Description = argument.Description };
-        var command = new Command(name, description) { input };
+        var command = new Command(name, description);
         _journalQuery.AddTo(command, hasAtOption: true);
-        command.SetAction((parsed, cancellationToken) => run(parsed.GetValue(input)!, parsed, cancellationToken));
-        setExamples(command, examples);
+        command.SetAction(run);
+        _setExamples(command, examples);
         return command;
     }
 
-    private async Task<int> ExplainFlowAsync(string input, ParseResult parsed, CancellationToken cancellationToken)
+    private async Task<int> ExplainFlowAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
+        var input = parsed.GetValue(_flow)!;
         FlowQuery query;
         try
         {
@@ -60,20 +70,26 @@ internal sealed class ExplainCommand(CommonOptions common, Action<Command, strin
         return ExitCode.Ok;
     }
 
-    private async Task<int> ExplainPortAsync(string input, ParseResult parsed, CancellationToken cancellationToken)
+    private async Task<int> ExplainPortAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
-        await _journalQuery.RunAsync(parsed, (history, moment) => ExplainQuery.PortAsync(history, moment, input, cancellationToken),
-            () => DiagnosticsJson.Default.ExplainPortResult, (a, output, now) => new CauseView(output, now).Write(a),
-            cancellationToken, QuerySubject.Of(input));
+        var selection = _portNamespaces.Read(parsed).ReadSubject(parsed, _port)!;
+        await _journalQuery.RunForPodsAsync<PortFinding, ExplainPortResult>(parsed, selection, prefersCurrent: true,
+            async (history, moment, subject) =>
+            {
+                var result = await ExplainQuery.PortAsync(history, moment, subject, cancellationToken);
+                return (result.Ports, result.AsOf);
+            },
+            (ports, asOf) => new ExplainPortResult(selection.Text, ports, asOf),
+            () => DiagnosticsJson.Default.ExplainPortResult, (a, output, now) => new CauseView(output, now).Write(a), cancellationToken);
         return ExitCode.Ok;
     }
 
-    private async Task<int> ExplainAddressAsync(string input, ParseResult parsed, CancellationToken cancellationToken)
+    private async Task<int> ExplainAddressAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
-        var address = IpCommand.ParseAddress(input);
+        var address = await _address.ReadAsync(parsed, cancellationToken);
         await _journalQuery.RunAsync(parsed, (history, moment) => ExplainQuery.AddressAsync(history, moment, address, cancellationToken),
             () => DiagnosticsJson.Default.ExplainAddressResult, (a, output, now) => new CauseView(output, now).Write(a),
-            cancellationToken, QuerySubject.Of(input));
+            cancellationToken, QuerySubject.Of($"{address}"));
         return ExitCode.Ok;
     }
 }

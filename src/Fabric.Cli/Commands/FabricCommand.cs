@@ -29,6 +29,8 @@ internal static class FabricCommand
         {
             if (TeamScope.FromEnvironment() is { } team)
                 return await TeamCommand.RunAsync(args, team);
+            if (CommandNameOf(Kubectl.FromArgs(args).Others) == EventsCommand.Name)
+                args = EventsCommand.ExpandShortLimit(args);
             if (Kubectl.FromArgs(args) is (var kubectl, var fabricArgs) && UsesKubectl(fabricArgs))
                 return await InvokeAsync(fabricArgs, serveUi, kubectl);
             return KubectlPlugin.IsInvokedAsPlugin() ? await KubectlPlugin.RunAsync(args, serveUi) : await InvokeAsync(args, serveUi);
@@ -61,10 +63,8 @@ internal static class FabricCommand
     }
 
     /// <summary>Whether the command runs on this machine and reaches the cluster through kubectl, also as <c>kubectl fabric</c>.</summary>
-    /// <remarks>The command's name is the first argument that is neither an option nor an option's value.</remarks>
     public static bool UsesKubectl(IReadOnlyList<string> args) =>
-        args.Where((a, i) => !a.StartsWith('-') && (i == 0 || !s_optionsWithValue.Contains(args[i - 1]))).FirstOrDefault() is { } name
-        && name is CheckCommand.Name or SupportBundleCommand.Name or ConvertCommand.Name;
+        CommandNameOf(args) is CheckCommand.Name or SupportBundleCommand.Name or ConvertCommand.Name;
 
     public static Task<int> InvokeAsync(string[] args, Func<UiRequest, CancellationToken, Task<int>>? serveUi, Kubectl? kubectl = null) =>
         InvokeAsync(BuildRoot(serveUi, kubectl).Parse(args));
@@ -113,7 +113,7 @@ internal static class FabricCommand
         tree.Add(CommandGroup.State, MembersCommand.Create(common), "fabric members", "fabric members --watch", "fabric members --at 02:55");
         tree.Add(CommandGroup.State, MeshCommand.Create(common), "fabric mesh", "fabric mesh --network blue", "fabric mesh --at 02:55");
         tree.Add(CommandGroup.State, PortsCommand.Create(common), "fabric ports --verbose", "fabric ports --node node-b", "fabric ports --at 02:55",
-            "fabric ports --at -10m --journal node-a.db");
+            "fabric ports deploy/web -n shop", "fabric ports --at -10m --journal node-a.db");
         tree.Add(CommandGroup.State, IpsCommand.Create(common), "fabric ips", "fabric ips -o json | jq '.pools[] | {pool, used, free}'",
             "fabric ips --at 02:55");
         tree.Add(CommandGroup.State, FlowsCommand.Create(common), "fabric flows | grep web-0", "fabric flows --at '#1234' | ovs-ofctl add-flows br-scratch -");
@@ -121,7 +121,7 @@ internal static class FabricCommand
             "fabric actors -o json | jq '.actors[] | select(.restarts > 0)'");
         tree.Add(CommandGroup.History, DiffCommand.Create(common), "fabric diff 02:50 02:55", "fabric diff 10m --pod default/web-0",
             "fabric diff '#1200' '#1234' --flows");
-        tree.Add(CommandGroup.History, EventsCommand.Create(common), "fabric events --pod default/web-0", "fabric events --since 10m --follow",
+        tree.Add(CommandGroup.History, EventsCommand.Create(common), "fabric events deploy/web -n shop", "fabric events --since 10m --follow",
             "fabric events --node node-c", "fabric events --all-nodes --since 10m",
             "fabric events --journal /var/lib/fabric/journal.db --kind node -v");
         tree.Add(CommandGroup.History, JournalCommand.Create(common, tree.SetExamples));
@@ -131,8 +131,10 @@ internal static class FabricCommand
             "fabric replay --until 02:55 --into ovs");
         tree.Add(CommandGroup.History, ExplainCommand.Create(common, tree.SetExamples));
         tree.Add(CommandGroup.History, IpCommand.Create(common, tree.SetExamples));
-        tree.Add(CommandGroup.History, TimelineCommand.Create(common), "fabric timeline default/web-0", "fabric timeline --correlation 3f0c2c1e5a77");
-        tree.Add(CommandGroup.Connections, TraceCommand.Create(common), "fabric trace default/web-0 default/db-0 --port 5432",
+        tree.Add(CommandGroup.History, TimelineCommand.Create(common), "fabric timeline default/web-0", "fabric timeline deploy/web -n shop",
+            "fabric timeline --correlation 3f0c2c1e5a77");
+        tree.Add(CommandGroup.Connections, TraceCommand.Create(common), "fabric trace deploy/web svc/db:5432 -n shop",
+            "fabric trace default/web-0 default/db-0 --port 5432",
             "fabric trace default/web-0 192.0.2.53 --proto udp --port 53",
             "fabric trace default/web-0 default/db-0 --at 02:55 --journal node-a.db --journal node-b.db");
         tree.Add(CommandGroup.Connections, tree.ListFirst(UiCommand.Create(common, serveUi), rank: 40), "fabric ui",
@@ -158,6 +160,10 @@ internal static class FabricCommand
         help.Action = new HelpWithExamples((HelpAction)help.Action!, tree);
         return tree;
     }
+
+    /// <summary>The first argument that is neither an option nor an option's value.</summary>
+    private static string? CommandNameOf(IReadOnlyList<string> args) =>
+        args.Where((a, i) => !a.StartsWith('-') && (i == 0 || !s_optionsWithValue.Contains(args[i - 1]))).FirstOrDefault();
 
     private static Command CreateQuery<T>(CommonOptions common, string name, string description, string path,
         Func<JsonTypeInfo<T>> json, Action<T, TextOutput> write, Func<T, int>? exitCode = null)

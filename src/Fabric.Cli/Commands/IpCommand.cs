@@ -15,12 +15,13 @@ internal static class IpCommand
     {
         var options = new HistoryOptions();
         var query = new JournalQueryRunner(common, options);
-        var argument = new Argument<string>("address") { HelpName = "ADDRESS", Description = "A pod's address" };
-        var history = new Command("history", "Lists the pods that have had an address, when, and why each released it.") { argument };
+        var argument = new AddressArgument(common, options, NameKinds.Pod);
+        var history = new Command("history", "Lists the pods that have had an address, when, and why each released it.");
+        argument.AddTo(history);
         query.AddTo(history, hasAtOption: false);
         history.SetAction(async (parsed, cancellationToken) =>
         {
-            var address = ParseAddress(parsed.GetValue(argument)!);
+            var address = await argument.ReadAsync(parsed, cancellationToken);
             if (await QuerySeveralNodesAsync(common, options, parsed, address, cancellationToken) is { } owners)
             {
                 await ResultPrinter.WriteAsync(common, parsed, owners, () => DiagnosticsJson.Default.IpHistoryResult, WriteClusterResult);
@@ -29,17 +30,12 @@ internal static class IpCommand
             await query.RunAsync(parsed,
                 async (journal, moment) => new IpHistoryResult(
                     address, await new AddressHistory(journal).ListAllocationsAsync(address, cancellationToken), HistoricalResults.AsOf(journal, moment)),
-                () => DiagnosticsJson.Default.IpHistoryResult, Write, cancellationToken, QuerySubject.Of(parsed.GetValue(argument)!));
+                () => DiagnosticsJson.Default.IpHistoryResult, Write, cancellationToken, QuerySubject.Of($"{address}"));
             return ExitCode.Ok;
         });
         setExamples(history, ["fabric ip history 10.244.1.3", "fabric ip history 10.244.1.3 --all-nodes"]);
         return new Command("ip", "Shows the history of an address.") { history };
     }
-
-    /// <exception cref="CommandException">The text is not an IP address.</exception>
-    public static IpAddress ParseAddress(string text) => IpAddress.TryParse(text, null, out var address)
-        ? address
-        : throw new CommandException(ExitCode.Usage, $"'{text}' is not an IPv4 or IPv6 address");
 
     /// <returns>Null if the caller should query a single node's journal instead.</returns>
     private static async Task<IpHistoryResult?> QuerySeveralNodesAsync(

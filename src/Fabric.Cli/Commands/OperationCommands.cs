@@ -9,7 +9,7 @@ namespace Fabric.Cli;
 /// <remarks>The commands don't prompt for confirmation. The agent rejects unsafe operations, and gives the reason.</remarks>
 internal sealed partial class OperationCommands(CommandTree tree)
 {
-    private readonly Argument<string> _node = new("NAME") { Description = "The node's name, as in fabric members" };
+    private readonly Argument<string> _node = new("NAME") { Description = "The node, as in fabric members: NAME or node/NAME" };
 
     public Command NodeCommand()
     {
@@ -24,7 +24,7 @@ internal sealed partial class OperationCommands(CommandTree tree)
         var remove = OperationCommand.Create(tree, "remove",
             "Removes a dead node from the cluster and frees its pod CIDR. Make sure first that its pods are gone.",
             AdminPaths.RemoveNode,
-            parsed => [("node", parsed.GetValue(_node)), ("uid", parsed.GetValue(uid)), ("force", parsed.GetValue(force) ? "true" : null)],
+            parsed => [("node", NodeOf(parsed)), ("uid", parsed.GetValue(uid)), ("force", parsed.GetValue(force) ? "true" : null)],
             "fabric node remove node-c", "fabric node remove node-c --uid 5ad1ca3e90b7f214");
         remove.Add(_node);
         remove.Add(uid);
@@ -68,9 +68,11 @@ internal sealed partial class OperationCommands(CommandTree tree)
         return cidr;
     }
 
+    private string NodeOf(ParseResult parsed) => CommonOptions.WithoutNodeKind(parsed.GetValue(_node)!);
+
     private Command NodeSubcommand(string name, string description, string path)
     {
-        var command = OperationCommand.Create(tree, name, description, path, parsed => [("node", parsed.GetValue(_node))], $"fabric node {name} node-c");
+        var command = OperationCommand.Create(tree, name, description, path, parsed => [("node", NodeOf(parsed))], $"fabric node {name} node-c");
         command.Add(_node);
         return command;
     }

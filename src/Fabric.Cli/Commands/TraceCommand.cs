@@ -9,15 +9,15 @@ using Fabric.Messages;
 namespace Fabric.Cli;
 
 /// <summary><c>fabric trace SRC DST</c>, and <c>fabric explain drop SRC DST</c>, which shows only the trace's outcome.</summary>
-internal sealed class TraceCommand
+internal sealed class TraceCommand(CommonOptions options)
 {
     private readonly HistoryOptions _history = new();
-    private readonly PacketOptions _packet = new();
+    private readonly PacketOptions _packet = new(options);
     private readonly SwitchOptions _switch = new();
 
     public static Command Create(CommonOptions common)
     {
-        var trace = new TraceCommand();
+        var trace = new TraceCommand(common);
         return trace.Create("trace",
             """
             Follows a packet and its reply through each flow table and node, and names the flow that decides. Exit code 1: no reply arrives.
@@ -35,7 +35,7 @@ internal sealed class TraceCommand
 
     public static Command CreateExplainDrop(CommonOptions common)
     {
-        var trace = new TraceCommand();
+        var trace = new TraceCommand(common);
         return trace.Create("drop", "Shows which flow drops a packet or its reply, and why that flow is there.", async (parsed, cancellationToken) =>
         {
             await ResultPrinter.WriteAsync(common, parsed, await trace.TraceAsync(parsed, cancellationToken), () => DiagnosticsJson.Default.TraceResult,
@@ -75,10 +75,42 @@ internal sealed class TraceCommand
 
     private async Task<TraceResult> TraceAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
-        var query = _packet.ParseQuery(parsed);
+        var packet = _packet.Read(parsed);
+        var literal = packet.ToLiteralQuery();
         var at = HistoryOptions.ParseBound(parsed.GetValue(_history.At), _history.At.Name, DateTimeOffset.UtcNow);
+        TraceResult? first = null;
+        if (packet.IsLiteral)
+        {
+            (first, var areEndsKnown) = await TraceAsync(literal, at, parsed, cancellationToken);
+            if (areEndsKnown)
+                return first;
+        }
+        try
+        {
+            using var lookup = await _history.OpenLookupAsync(parsed, null, at, cancellationToken);
+            var (query, notFound) = await packet.ResolveAsync(lookup);
+            if (first is not null && query == literal)
+                return notFound is null ? first : throw notFound;
+            var (result, isKnown) = await TraceAsync(query, at, parsed, cancellationToken);
+            return isKnown || notFound is null ? result : throw packet.SourceKindError ?? notFound;
+        }
+        catch (CommandException e) when (e.IsNotFound && first is not null)
+        {
+            // The first trace's verdict names the end that is not attached.
+            return packet.SourceKindError is { } error ? throw error : first;
+        }
+    }
+
+    /// <returns>The trace, and whether the nodes know both of its ends.</returns>
+    private async Task<(TraceResult Result, bool IsKnown)> TraceAsync(
+        PacketQuery query, EventBound? at, ParseResult parsed, CancellationToken cancellationToken)
+    {
         await using var journals = await JournalSet.OpenAsync(await _history.FindAsync(parsed, cancellationToken, QuerySubject.Of(query)), cancellationToken);
         await using var evaluator = await CreateEvaluatorAsync(parsed, journals, at, cancellationToken);
-        return await TraceQuery.RunAsync(journals, query, evaluator, cancellationToken);
+        var destination = ITraceStep.All.Aggregate(Destination.Untranslated, (found, step) => step.Resolve(found, journals.Nodes, query));
+        var isKnown = IsAttached(query.Source) && (IsAttached(query.Target) || destination is not { Endpoints: null, Fault: null });
+        return (await TraceQuery.RunAsync(journals, query, evaluator, cancellationToken), isKnown);
+
+        bool IsAttached(PacketEndpoint end) => end.Pod is null || journals.Nodes.Any(node => node.State.Ports.Values.Any(end.Matches));
     }
 }

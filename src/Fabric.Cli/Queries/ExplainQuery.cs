@@ -24,7 +24,10 @@ internal static class ExplainQuery
         var found = await new PortFinder(history).FindAsync(input, past, cancellationToken);
         return found.IsEmpty
             ? throw new CommandException(ExitCode.Failure,
-                $"this node had no interface of '{input}' at that time: give NAMESPACE/NAME, a container's id, or the interface's name on the host")
+                $"this node had no interface of '{input}' at that time: name a pod, a workload, a container's id, or an interface on the host")
+            {
+                IsNotFound = true,
+            }
             : new ExplainPortResult(input, found, HistoricalResults.AsOf(history, past));
     }
 

@@ -15,7 +15,10 @@ internal static class TimelineQuery
         var attachments = await new AttachmentFinder(history).FindAsync(pod, cancellationToken);
         var attempts = await ReadAttemptsAsync(history, attachments, cancellationToken);
         return attempts.IsEmpty
-            ? throw new CommandException(ExitCode.Failure, $"the journal has no attachment of '{pod}': give NAMESPACE/NAME or a container's id")
+            ? throw new CommandException(ExitCode.Failure, $"the journal has no attachment of '{pod}': name a pod, a workload or a container's id")
+            {
+                IsNotFound = true,
+            }
             : attempts;
     }
 

@@ -27,11 +27,15 @@ internal static class MergedEvents
         {
             foreach (var journal in journals)
                 await AdvanceAsync(heads, journal.GetAsyncEnumerator(cancellationToken));
-            while (heads.TryPeek(out var head, out _))
+            (Hlc, NodeName, long)? previous = null;
+            while (heads.TryPeek(out var head, out var position))
             {
-                if (newest.Count == limit)
+                // An event about several pods is among the events of each.
+                if (position != previous)
+                    newest.Enqueue(head.Current);
+                if (newest.Count > limit)
                     newest.Dequeue();
-                newest.Enqueue(head.Current);
+                previous = position;
                 heads.Dequeue();
                 await AdvanceAsync(heads, head);
             }

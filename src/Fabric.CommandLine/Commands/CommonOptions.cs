@@ -56,7 +56,10 @@ public sealed class CommonOptions
 
     /// <summary>The node names in a command's list option, or else the value of --node.</summary>
     public string[] GetNodeNames(ParseResult parsed, Option<string?> list) =>
-        (parsed.GetValue(list) ?? parsed.GetValue(Node) ?? "").Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
+    [
+        .. (parsed.GetValue(list) ?? parsed.GetValue(Node) ?? "").Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)
+            .Select(WithoutNodeKind),
+    ];
 
     /// <param name="allowAllNodes">Whether the command supports --all-nodes.</param>
     /// <exception cref="CommandException">--node is not a valid node name, or --all-nodes is not allowed here.</exception>
@@ -73,7 +76,13 @@ public sealed class CommonOptions
     }
 
     /// <exception cref="CommandException">--node is not a valid node name.</exception>
-    public static NodeName ParseNode(string text) => NodeName.Validate(text) is { } fault
+    public static NodeName ParseNode(string text) => WithoutNodeKind(text) is var name && NodeName.Validate(name) is { } fault
         ? throw new CommandException(ExitCode.Usage, $"--node {text}: {fault}")
-        : new NodeName(text);
+        : new NodeName(name);
+
+    /// <summary>The name of a node that is written as NAME or node/NAME.</summary>
+    /// <exception cref="CommandException">The text names another kind of object.</exception>
+    public static string WithoutNodeKind(string text) => !text.Contains('/', StringComparison.Ordinal) ? text
+        : EndpointName.TryParse(text, "") is { Kind: EndpointKind.Node, Port: null } node ? node.Name
+        : throw new CommandException(ExitCode.Usage, $"'{text}' is not a node: write NAME or node/NAME, with a name from fabric members");
 }

@@ -14,16 +14,32 @@ public sealed record NameSyntax(string Label, NameKinds Kinds, params string[] O
     /// <exception cref="CommandException">The text is no name, or one of another kind.</exception>
     public EndpointName Parse(string text, string ns)
     {
-        var name = EndpointName.TryParse(text, ns) ?? throw new CommandException(ExitCode.Usage, $"{Label} '{text}' is not {Forms}");
+        var name = EndpointName.TryParse(text, ns) ?? throw new CommandException(ExitCode.Usage, $"'{text}' is not {Forms}");
+        // A static pod's name ends with its node's, which may have dots.
+        if (name.Kind == EndpointKind.Domain && !Kinds.HasFlag(NameKinds.Domain) && Kinds.HasFlag(NameKinds.Pod) && name.Port is null)
+            return name with { Kind = EndpointKind.Pod };
         if ((name.PossibleKinds & Kinds) == NameKinds.None)
             throw WrongKind(text, name);
         return name.Port is null || Kinds.HasFlag(NameKinds.Port) ? name
             : throw new CommandException(ExitCode.Usage, $"{Label} '{text}' can't have a port: name {Forms}");
     }
 
-    /// <summary>The error for a name whose kind is not accepted here.</summary>
-    public CommandException WrongKind(string text, EndpointName name) => new(ExitCode.Usage,
+    /// <summary>
+    /// The error to report if nothing has a name such as <c>services/web-0</c>. Its kind is not accepted, but a namespace may be named like a kind.
+    /// </summary>
+    /// <returns>Null if the name is acceptable as it stands, or can't be read in that way.</returns>
+    internal CommandException? KindErrorOf(string text) =>
+        EndpointName.TryParse(text, "") is { KindPrefix: not null, Port: null } name && (name.PossibleKinds & Kinds) == NameKinds.None
+        && (Kinds & (NameKinds.Pod | NameKinds.Service)) != NameKinds.None
+            ? WrongKind(text, name)
+            : null;
+
+    private CommandException WrongKind(string text, EndpointName name) => new(ExitCode.Usage,
         name.Kind == EndpointKind.Any ? $"{Label} '{text}' is not {Forms}" : $"{Label} '{text}' is {name.PossibleKinds.Noun()}: name {Forms}");
+
+    /// <summary>Whether the text can only be one of <see cref="Others"/>. A word with dots counts too, because ids and policies may have them.</summary>
+    internal bool IsOther(string text) => Others.Length > 0
+        && (!EndpointName.IsValid(text) || !Kinds.HasFlag(NameKinds.Domain) && EndpointName.Parse(text, "").Kind == EndpointKind.Domain);
 
     internal string Describe(string purpose) => $"{purpose}: {Forms}{(Kinds.HasFlag(NameKinds.Port) ? ". It may end with :PORT" : "")}";
 }
@@ -65,6 +81,9 @@ public sealed class NameOption : Option<string?>, INameSymbol
         Description = Syntax.Describe(purpose);
         HelpName = "NAME";
     }
+
+    /// <summary>Whether a name with neither kind nor namespace matches in all namespaces, as it does with <c>-A</c>.</summary>
+    public bool SearchesAllNamespaces { get; init; }
 
     public NameSyntax Syntax { get; }
 

@@ -52,7 +52,7 @@ public sealed class NamespaceOptions
         // A command that can't cover all namespaces still parses -A, so that its error can say what to write instead.
         _all = new Option<bool>("--all-namespaces", "-A")
         {
-            Description = use == NamespaceUse.Filter ? "Show all namespaces (default), and match an unqualified name in each" : "Query all namespaces",
+            Description = use == NamespaceUse.Filter ? "Show all namespaces, and match an unqualified name in each" : "Query all namespaces",
             Hidden = use is NamespaceUse.Names or NamespaceUse.Manifests,
         };
     }
@@ -67,9 +67,14 @@ public sealed class NamespaceOptions
         var command = parsed.CommandResult.Command;
         if (parsed.Errors.Count > 0 || Of(command) is not { } options || parsed.GetValue(options._namespace) is not null || parsed.GetValue(options._all))
             return false;
-        var texts = command.Arguments.Concat<Symbol>(command.Options).OfType<INameSymbol>().Select(symbol => symbol.TextOf(parsed)).OfType<string>().ToList();
-        if (texts.Count == 0)
+        var given = command.Arguments.Concat<Symbol>(command.Options).OfType<INameSymbol>().Where(symbol => symbol.TextOf(parsed) is not null).ToList();
+        if (given.Count == 0)
             return options._use is NamespaceUse.Query or NamespaceUse.Manifests;
+        var texts =
+            from symbol in given
+            let text = symbol.TextOf(parsed)!
+            where symbol is not NameOption { SearchesAllNamespaces: true } || text.Contains('/', StringComparison.Ordinal)
+            select text;
         var names = texts.Where(EndpointName.IsValid).Select(text => EndpointName.Parse(text, "")).Where(name => name.Kind != EndpointKind.Address);
         // A destination defaults to the namespace of the source, so only the first name counts.
         return options._use == NamespaceUse.Filter

@@ -34,7 +34,22 @@ public sealed record NamespaceScope(string Name, bool IsExplicit)
     /// <summary>Reads a name that filters a list. With <c>-A</c>, an unqualified name matches in every namespace.</summary>
     /// <returns>Null if it was not given.</returns>
     /// <exception cref="CommandException">The name is invalid here.</exception>
-    public EndpointName? ReadFilter(ParseResult parsed, INameSymbol symbol) => Read(parsed, symbol, null);
+    public NameSelection? ReadSelection(ParseResult parsed, INameSymbol symbol) => symbol.TextOf(parsed) switch
+    {
+        null => null,
+        var text when symbol.Syntax.IsOther(text) => new NameSelection(text, null),
+        var text when symbol.Syntax.KindErrorOf(text) is { } error =>
+            new NameSelection(text, new EndpointName(EndpointKind.Any, text.Split('/')[0], text.Split('/')[1])) { KindError = error },
+        var text => new NameSelection(text, Read(parsed, symbol, null)),
+    };
+
+    /// <summary>Like <see cref="ReadSelection"/>, for a name that must refer to one object.</summary>
+    /// <exception cref="CommandException">The name is invalid here, or <c>-A</c> leaves its namespace open.</exception>
+    public NameSelection? ReadSubject(ParseResult parsed, INameSymbol symbol) => ReadSelection(parsed, symbol) switch
+    {
+        { Name: not null, KindError: null } selection => selection with { Name = ReadName(parsed, symbol) },
+        var selection => selection,
+    };
 
     private EndpointName? Read(ParseResult parsed, INameSymbol symbol, NameKinds? kinds) => symbol.TextOf(parsed) is { } text
         ? (symbol.Syntax with { Kinds = kinds ?? symbol.Syntax.Kinds }).Parse(text, IsAll ? EndpointName.AnyNamespace : Name)

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.CommandLine;
 using Fabric.CommandLine.Commands;
 using Fabric.CommandLine.Output;
@@ -10,6 +11,7 @@ namespace Fabric.CommandLine.Sources;
 public static class FetchedJournals
 {
     private static readonly List<ClusterHistory> s_histories = [];
+    private static readonly ConcurrentDictionary<(NodeName Node, DateTimeOffset? Since), string> s_fetched = [];
     private static Lazy<DirectoryInfo> s_folder = NewFolder();
 
     /// <summary>Whether this query uses other nodes' journals.</summary>
@@ -54,7 +56,11 @@ public static class FetchedJournals
         try
         {
             AreInUse = true;
-            return await FetchAsync(agent, node, AgentClient.ProxyPath(node, AdminPaths.Journal), since, s_folder.Value.FullName, cancellationToken);
+            // A command needs a journal again if it tries another reading of a name.
+            if (s_fetched.TryGetValue((node, since), out var fetched))
+                return fetched;
+            return s_fetched[(node, since)] =
+                await FetchAsync(agent, node, AgentClient.ProxyPath(node, AdminPaths.Journal), since, s_folder.Value.FullName, cancellationToken);
         }
         catch (Exception e) when (e is CommandException or HistoryException)
         {
@@ -102,6 +108,7 @@ public static class FetchedJournals
             s_folder.Value.Delete(recursive: true);
         s_histories.ForEach(history => history.Dispose());
         s_histories.Clear();
+        s_fetched.Clear();
         (s_folder, AreInUse) = (NewFolder(), false);
     }
 

@@ -15,6 +15,9 @@ public sealed record QuerySubject(string Name, EventQuery? Events)
         : name.Contains('/', StringComparison.Ordinal) ? ParseEventQuery("pod", name)
         : ParseEventQuery("container", name));
 
+    /// <summary>The node that has the subject, if that is already known.</summary>
+    public NodeName? Node { get; init; }
+
     /// <summary>Whether the client is outside the cluster. A virtual IP then resolves to the announcing node.</summary>
     private bool HasExternalClient { get; init; }
 
@@ -33,8 +36,11 @@ public sealed record QuerySubject(string Name, EventQuery? Events)
         var path = $"{AdminPaths.Ports}?of={Uri.EscapeDataString(Name)}";
         try
         {
-            if ((await agent.GetAsync(AdminPaths.Status, AdminJson.Default.StatusResult, cancellationToken)).Answer.Remoting is null)
+            var (_, status) = await agent.GetAsync(AdminPaths.Status, AdminJson.Default.StatusResult, cancellationToken);
+            if (status.Remoting is null || status.Node == Node)
                 return null;
+            if (Node is { } known)
+                return ReportFound(known);
             (_, localPorts) = await agent.GetAsync(path, AdminJson.Default.PortsResult, cancellationToken);
             if (!localPorts.Ports.IsEmpty)
                 return null;

@@ -7,14 +7,17 @@ namespace Fabric.History;
 /// <param name="Node">One other node: its membership, the tunnels to it, and their flows.</param>
 public sealed record DiffScope(string? Pod, NodeName? Node, bool FlowsOnly)
 {
-    internal bool IsUnfiltered => (Pod, Node, FlowsOnly) == (null, null, false);
+    /// <summary>The pods to show, as NAMESPACE/NAME; null for all.</summary>
+    public IReadOnlyCollection<string>? Pods { get; init; } = Pod is null ? null : [Pod];
+
+    internal bool IsUnfiltered => Pods is null && Node is null && !FlowsOnly;
 
     internal bool Includes(StateItem item) => !FlowsOnly && IsAbout(item.Events, item.Pod?.ToString());
 
     /// <param name="pod">The pod that the item belongs to, if any.</param>
     internal bool IsAbout(CauseSelector? events, string? pod)
     {
-        if (Pod is not null && pod != Pod)
+        if (Pods is not null && (pod is null || !Pods.Contains(pod)))
             return false;
         if (Node is not { } node)
             return true;

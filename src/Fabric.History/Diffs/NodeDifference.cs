@@ -114,10 +114,12 @@ public sealed class NodeDifference
     {
         if (_scope.Node is not null || _after.State.Bridge.Configured is not { } bridge)
             return 0;
-        if (_scope.Pod is { } pod)
+        if (_scope.Pods is { } pods)
         {
-            var transient = (await new AttachmentFinder(_history).FindAsync(pod, cancellationToken))
-                .Where(a => !_before.State.Ports.ContainsKey(a) && !_after.State.Ports.ContainsKey(a));
+            var attachments = new List<AttachmentId>();
+            foreach (var pod in pods)
+                attachments.AddRange(await new AttachmentFinder(_history).FindAsync(pod, cancellationToken));
+            var transient = attachments.Where(a => !_before.State.Ports.ContainsKey(a) && !_after.State.Ports.ContainsKey(a));
             return await CountAllocationsAsync(transient, cancellationToken);
         }
         // Count the events without reading them: a week of a busy node has more than 50,000.
@@ -145,7 +147,7 @@ public sealed class NodeDifference
     private async Task<ImmutableArray<NodeName>> FindFlappingMembersAsync(
         PastMembers members, Change[] items, CancellationToken cancellationToken)
     {
-        if (_scope.Pod is not null || _scope.FlowsOnly)
+        if (_scope.Pods is not null || _scope.FlowsOnly)
             return [];
         var flapping = new SortedSet<NodeName>();
         await foreach (var e in _history.ReadForwardAsync(ClusterObserver.Id(members.Source), From + 1, cancellationToken))

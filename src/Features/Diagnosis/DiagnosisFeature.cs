@@ -7,5 +7,5 @@ public static class DiagnosisFeature
 {
     public static IContribution[] ForJournals() => [EvidenceJournal.Instance.Events, EvidenceJournal.Instance];
 
-    public static IContribution[] ForCommandLine() => [.. ForJournals(), new DiagnosisCommands()];
+    public static IContribution[] ForCommandLine() => [.. ForJournals(), new DiagnosisCommands(), new NameLookupSource()];
 }

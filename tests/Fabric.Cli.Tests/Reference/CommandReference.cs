@@ -16,16 +16,20 @@ internal static class CommandReference
         string[] path = [.. parents, command.Name];
         if (command.Hidden)
             return "";
-        if (command.Subcommands.Count > 0)
-            return string.Concat(command.Subcommands.Select(child => Section(root, child, path)));
-        return $"### fabric {string.Join(' ', path)}\n\n{Markdown.Text(command.Description!)}\n\n{Parameters(command)}{Examples(root, path)}";
+        // A command with subcommands may also run by itself.
+        var own = command.Action is null ? ""
+            : $"### fabric {string.Join(' ', path)}\n\n{Markdown.Text(command.Description!)}\n\n{Parameters(command)}{Examples(root, path)}";
+        return own + string.Concat(command.Subcommands.Select(child => Section(root, child, path)));
     }
 
     private static string Parameters(Command command) => Markdown.Table(["argument or option", "description"],
     [
         .. command.Arguments.Select(argument => new[] { Markdown.Code(argument.HelpName ?? argument.Name), Markdown.Text(argument.Description ?? "") }),
-        .. command.Options.Where(option => option is not (HelpOption or VersionOption or { Hidden: true })).Select(Row),
+        .. command.Options.Concat(InheritedOptions(command)).Where(option => option is not (HelpOption or VersionOption or { Hidden: true })).Select(Row),
     ]);
+
+    private static IEnumerable<Option> InheritedOptions(Command command) => command.Parents.OfType<Command>().Where(parent => parent is not RootCommand)
+        .SelectMany(parent => parent.Options.Where(option => option.Recursive).Concat(InheritedOptions(parent)));
 
     private static string[] Row(Option option) =>
     [

@@ -13,24 +13,23 @@ internal static class BgpCommand
 
     public static Command Make(CommonOptions common)
     {
-        var addressArgument = new Argument<string?>("ADDRESS") { Description = "Show only the routes to this address", Arity = ArgumentArity.ZeroOrOne };
+        var addressArgument = new NameArgument("ADDRESS", "Show only the routes to", NameKinds.Address) { Arity = ArgumentArity.ZeroOrOne };
         var command = new StateCommand<BgpResult>(common, BgpFeature.Path, () => BgpResultJson.Default.BgpResult,
             (past, _, _) => Task.FromResult(BgpResults.Of(past.Snapshot, [])),
             (result, parsed, output) => Write(result, parsed.GetValue(common.Verbose), output))
         {
-            Select = (parsed, result) => parsed.GetValue(addressArgument) is { } text ? FilterByAddress(result, text) : result,
+            Select = (parsed, result) =>
+                parsed.GetValue(addressArgument) is { } text ? FilterByAddress(result, addressArgument.Syntax.Parse(text, "").Address!.Value) : result,
         }.Create("bgp", "Lists this node's BGP sessions, and the routes that it advertises and has learned.");
         command.Add(addressArgument);
         return command;
     }
 
-    private static BgpResult FilterByAddress(BgpResult result, string text) => IpAddress.TryParse(text, null, out var address)
-        ? result with
-        {
-            Routes = [.. result.Routes.Where(route => route.Prefix.Contains(address))],
-            Sessions = [.. result.Sessions.Select(session => session with { Learned = [.. session.Learned.Where(prefix => prefix.Contains(address))] })],
-        }
-        : throw new CommandException(ExitCode.Usage, $"'{text}' is not an IP address: write one such as 192.0.2.10");
+    private static BgpResult FilterByAddress(BgpResult result, IpAddress address) => result with
+    {
+        Routes = [.. result.Routes.Where(route => route.Prefix.Contains(address))],
+        Sessions = [.. result.Sessions.Select(session => session with { Learned = [.. session.Learned.Where(prefix => prefix.Contains(address))] })],
+    };
 
     private static void Write(BgpResult result, bool isVerbose, TextOutput output)
     {

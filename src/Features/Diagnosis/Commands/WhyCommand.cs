@@ -99,7 +99,7 @@ internal sealed class WhyCommand(CommonOptions common)
     {
         var scope = _namespaces.Read(parsed);
         // Alone, a Service or a name with a port selects the connections to it.
-        var source = scope.ReadName(parsed, _source, parsed.GetValue(_target) is null ? NameKinds.Target : null);
+        var source = parsed.GetValue(_target) is null ? scope.ReadName(parsed, _source, NameKinds.Target) : scope.ReadSubject(parsed, _source)?.Name;
         scope.ForTarget(source).ReadName(parsed, _target);
         var hasName = parsed.GetValue(_source) is not null;
         var problem = parsed.GetValue(_new) && parsed.GetValue(_established) ? "--new and --established exclude each other"

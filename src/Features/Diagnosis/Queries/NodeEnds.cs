@@ -33,11 +33,12 @@ internal static class NodeEnds
             return seen;
         var possible = host.Addresses.Where(address => targets.Count == 0 || targets.Any(target => target.IsV6 == address.IsV6));
         var isToPod = targets.Any(target => source.OwnerOf(target)?.HasAddress(target) == false);
-        // Address 2 of its pod CIDR is a node's source towards pods.
-        var towardsPods = source.Nodes.Where(node => node.Name == host.Node).SelectMany(node => node.PodCidrs).Where(cidr => cidr.Size > 2)
-            .Select(cidr => cidr.At(2));
-        return (isToPod ? possible.Intersect(towardsPods) : []).Concat(possible).Take(1);
+        return (isToPod ? possible.Intersect(SourcesTowardsPods(source, host.Node)) : []).Concat(possible).Take(1);
     }
+
+    /// <summary>Address 2 of each pod CIDR is a node's source towards pods.</summary>
+    public static IEnumerable<IpAddress> SourcesTowardsPods(EvidenceSource source, NodeName? name) =>
+        source.Nodes.Where(node => node.Name == name).SelectMany(node => node.PodCidrs).Where(cidr => cidr.Size > 2).Select(cidr => cidr.At(2));
 
     /// <summary>Finds the failing targets that are nodes. The member list has only their underlay addresses.</summary>
     public static async Task FindTargetNodesAsync(EvidenceSource source, List<ClientRoute> routes)

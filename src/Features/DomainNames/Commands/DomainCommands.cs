@@ -1,4 +1,3 @@
-using System.CommandLine;
 using Fabric.CommandLine;
 using Fabric.CommandLine.Checks;
 using Fabric.CommandLine.Commands;
@@ -18,33 +17,33 @@ internal sealed class DomainCommands : ICommandSource, IConditionCheck
 
     public void AddTo(CommandTree tree)
     {
-        var nameArgument = new Argument<string?>("NAME")
-        {
-            Description = "Show only the answers for this name or pattern, with this address, or of this pod: NAMESPACE/NAME",
-            Arity = ArgumentArity.ZeroOrOne,
-        };
+        var nameArgument = new NameArgument("NAME", "Show only the answers for", NameKinds.Pods | NameKinds.Address, "a DNS name or pattern");
         var command = new StateCommand<DomainsResult>(tree.Common, DomainNamesFeature.Path, () => DomainsResultJson.Default.DomainsResult,
             (past, _, cancellationToken) => DomainsResult.ReadAsync(past, cancellationToken),
             (result, parsed, output) => Write(result, parsed.GetValue(nameArgument), parsed.GetValue(tree.Common.Verbose), output))
         {
-            Select = (parsed, result) =>
-                parsed.GetValue(nameArgument) is { } name ? result with { Answers = [.. result.Answers.Where(FilterFor(name))] } : result,
-            NamespaceView = new NamespaceView<DomainsResult>("no matching DNS answer is recorded", FilterForTeam, result => result.Answers.IsEmpty),
-        }.Create("domains", "Lists the DNS answers that this node's pods have received, and the rules that allow their names.");
-        command.Add(nameArgument);
-        tree.AllowTeams(command, "--namespace", "--at", "--node", "--all-nodes");
-        tree.Add(CommandGroup.State, command, "fabric domains", "fabric domains '*.example.org'", "fabric domains shop/web-0 --at 02:55");
+            Filter = new StateFilter<DomainsResult>(nameArgument, FilterByName, FilterForTeam, result => result.Answers.IsEmpty)
+            {
+                EmptyOnAllNodes = "no matching DNS answer is recorded",
+            },
+        }.Create("domains", "Lists the DNS answers that this node's pods have received, and the rules that allow their names. -n and -A show all nodes.");
+        tree.AllowTeams(command, "--at", "--node", "--all-nodes");
+        tree.Add(CommandGroup.State, command, "fabric domains", "fabric domains '*.example.org'", "fabric domains shop/web-0 --at 02:55",
+            "fabric domains deploy/web -n shop");
     }
 
     /// <summary>Keeps only the answers that a team (a namespace-scoped user) may see.</summary>
     private static DomainsResult FilterForTeam(DomainsResult result, TeamScope team) => new(result.At, result.Node, result.Resolvers,
         [.. result.Answers.Where(entry => team.Owns(entry.Pod) && entry.Answer.At >= team.Since)], TeamScope.RedactAsOf(result.AsOf));
 
-    private static Func<DomainEntry, bool> FilterFor(string text)
+    private static DomainsResult FilterByName(DomainsResult result, NameSelection selection)
     {
-        var pattern = DomainPattern.Normalize(text, out _);
-        return IpAddress.TryParse(text, null, out var address) ? entry => entry.Answer.Address == address
-            : entry => entry.Pod == text || entry.Answer.Names.Any(name => DomainPattern.Matches(pattern, name));
+        var pattern = DomainPattern.Normalize(selection.Text, out _);
+        return result with { Answers = [.. result.Answers.Where(Matches)] };
+
+        bool Matches(DomainEntry entry) => selection.Name?.Address is { } address
+            ? entry.Answer.Address == address
+            : selection.MatchesPod(entry.Pod) || entry.Answer.Names.Any(name => DomainPattern.Matches(pattern, name));
     }
 
     private static void Write(DomainsResult result, string? selected, bool isVerbose, TextOutput output)

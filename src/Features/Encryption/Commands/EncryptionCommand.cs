@@ -36,12 +36,12 @@ internal sealed class EncryptionCommand(CommandTree tree)
 
     private Command CreateRotateCommand()
     {
-        var node = new Argument<string?>("NAME") { Description = "The node's name, as in fabric members", Arity = ArgumentArity.ZeroOrOne };
+        var node = new Argument<string?>("NAME") { Description = "The node, as in fabric members: NAME or node/NAME", Arity = ArgumentArity.ZeroOrOne };
         var all = new Option<bool>("--all") { Description = "Rotate the keys of all nodes" };
         var rotate = OperationCommand.Create(tree, "rotate", "Replaces a node's WireGuard key. No packet is lost.", EncryptionFeature.RotatePath,
             parsed => parsed.GetValue(node) is null != parsed.GetValue(all)
                 ? throw new CommandException(ExitCode.Usage, "name either a node or --all")
-                : [("node", parsed.GetValue(node)), ("all", parsed.GetValue(all) ? "true" : null)],
+                : [("node", parsed.GetValue(node) is { } name ? CommonOptions.WithoutNodeKind(name) : null), ("all", parsed.GetValue(all) ? "true" : null)],
             "fabric encryption rotate node-c", "fabric encryption rotate --all");
         rotate.Add(node);
         rotate.Add(all);

@@ -33,11 +33,13 @@ internal sealed class ObserveCommand(CommonOptions common)
         HelpName = "PATH",
     };
 
+    private readonly NameArgument _name = new("NAME", "Only flows from, to or through", NameKinds.Target) { Arity = ArgumentArity.ZeroOrOne };
+    private readonly NameOption _pod = new("--pod", "Only flows from or to", NameKinds.Pods) { SearchesAllNamespaces = true };
+    private readonly NameOption _service = new("--service", "Only flows through", NameKinds.Service | NameKinds.Port) { SearchesAllNamespaces = true };
+    private readonly NamespaceOptions _namespaces = new(common, NamespaceUse.Filter);
+
     private readonly Option<string?>[] _filter =
     [
-        new("--namespace", "-n") { Description = "Only flows from or to this namespace", HelpName = "NAME" },
-        new("--pod") { Description = "Only flows from or to this pod or workload: NAME or NAMESPACE/NAME", HelpName = "NAME" },
-        new("--service") { Description = "Only flows through this Service: NAME or NAMESPACE/NAME", HelpName = "NAME" },
         new("--address") { Description = "Only flows from or to this address or CIDR", HelpName = "ADDR" },
         new("--port", "-p") { Description = "Only flows to this port of the target or the Service", HelpName = "N" },
         new("--proto") { Description = "Only flows of this protocol", HelpName = "tcp|udp|sctp|icmp" },
@@ -47,7 +49,7 @@ internal sealed class ObserveCommand(CommonOptions common)
 
     public static string[] Examples { get; } =
     [
-        "fabric observe -n shop", "fabric observe --since 1h --failed",
+        "fabric observe -n shop", "fabric observe deploy/web -n shop", "fabric observe svc/db:5432 -A --since 10m", "fabric observe --since 1h --failed",
         "fabric observe --since 1h --top workloads", "fabric observe --since 7d --pod shop/db-0 --verdict denied --why",
         "fabric observe --since 10m --service shop/web -o json | jq .flow.target.pod", "fabric observe --journal incident.tar.gz --verdict denied",
         "fabric observe --since 1d --domain '*.amazonaws.com'",
@@ -57,7 +59,9 @@ internal sealed class ObserveCommand(CommonOptions common)
     {
         var command = new Command("observe",
             $"Shows the cluster's connections and their verdicts, live or summed over a time range. Exit code {ExitCode.Unreachable}: a node did not answer.");
-        foreach (var option in (Option[])[_since, _until, .. _filter, _failed, _top, _why, _limit, _journals])
+        command.Add(_name);
+        _namespaces.AddTo(command);
+        foreach (var option in (Option[])[_since, _until, _pod, _service, .. _filter, _failed, _top, _why, _limit, _journals])
             command.Add(option);
         _top.AcceptOnlyFromAmong("workloads", "pods", "namespaces", "nodes");
         command.SetAction(RunAsync);
@@ -73,26 +77,28 @@ internal sealed class ObserveCommand(CommonOptions common)
 
     private async Task<int> RunAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
-        var (filter, since, until) = (ParseFilter(parsed), HistoryOptions.ParseTime(parsed, _since), HistoryOptions.ParseTime(parsed, _until));
+        var (readings, since, until) = (ReadNames(parsed), HistoryOptions.ParseTime(parsed, _since), HistoryOptions.ParseTime(parsed, _until));
         if (until < since)
             throw new CommandException(ExitCode.Usage, "the time range is empty: --until must be later than --since");
         if (parsed.GetValue(_limit) < 1)
             throw new CommandException(ExitCode.Usage, $"--limit {parsed.GetValue(_limit)} must be at least 1");
-        NodeName? node = parsed.GetValue(common.Node) is { } name ? CommonOptions.ParseNode(name) : null;
+        var node = ReadNode(parsed);
         using var agent = new AgentClient(parsed.GetValue(common.AdminSocket)!);
         var files = parsed.GetValue(_journals) ?? [];
         if (files.Length == 0 && since is null && until is null && parsed.GetValue(_top) is null && !parsed.GetValue(_why))
         {
-            await FollowAsync(parsed, (from, token) =>
-                ClusterTraffic.QueryForTeamAsync(common.Team, agent, node, new TrafficQuery(from, null, filter), token, isLive: true), cancellationToken);
+            await FollowAsync(parsed, (from, token) => ObservedName.QueryAsync(readings, filter =>
+                ClusterTraffic.QueryForTeamAsync(common.Team, agent, node, new TrafficQuery(from, null, filter), token, isLive: true)), cancellationToken);
             return ExitCode.Ok;
         }
-        var query = new TrafficQuery(since ?? (files.Length > 0 ? DateTimeOffset.UnixEpoch : (until ?? DateTimeOffset.UtcNow).AddHours(-1)), until, filter);
+        var start = since ?? (files.Length > 0 ? DateTimeOffset.UnixEpoch : (until ?? DateTimeOffset.UtcNow).AddHours(-1));
         using var offline = new OfflineTraffic();
         await offline.OpenAsync(files, cancellationToken);
-        var traffic = files.Length > 0
-            ? offline.Read(node, query, cancellationToken)
-            : await ClusterTraffic.QueryForTeamAsync(common.Team, agent, node, query, cancellationToken);
+        var traffic = await ObservedName.QueryAsync(readings, async filter => files.Length > 0
+            ? offline.Read(node, new TrafficQuery(start, until, filter), cancellationToken)
+            : await ClusterTraffic.QueryForTeamAsync(common.Team, agent, node, new TrafficQuery(start, until, filter), cancellationToken));
+        if (traffic.Records.IsEmpty && (ReadOption(parsed, _pod)?.KindError ?? ReadOption(parsed, _service)?.KindError) is { } wrongKind)
+            throw wrongKind;
         if (parsed.GetValue(_why))
             return await ExplainAsync(parsed, traffic, [.. offline.Journals], cancellationToken);
         await using (var output = StdoutStream.Buffered())
@@ -163,6 +169,44 @@ internal sealed class ObserveCommand(CommonOptions common)
                 .. parsed.GetValue(common.Verbose) ? ["-v"] : Array.Empty<string>(),
                 "--admin-socket", parsed.GetValue(common.AdminSocket)!, .. journals.SelectMany(path => new[] { "--journal", path })])
             .InvokeAsync(new InvocationConfiguration { EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = null }, cancellationToken);
+    }
+
+    /// <summary>The node whose records are shown; null for all.</summary>
+    private NodeName? ReadNode(ParseResult parsed)
+    {
+        var named = _namespaces.Read(parsed).ReadSelection(parsed, _name)?.Name is { Kind: EndpointKind.Node } name ? name.Name : null;
+        if (named is not null && parsed.GetValue(common.Node) is not null)
+            throw new CommandException(ExitCode.Usage, $"node/{named} and --node mean the same: give one of them");
+        return (named ?? parsed.GetValue(common.Node)) is { } text ? CommonOptions.ParseNode(text) : null;
+    }
+
+    /// <returns>Null if the option is missing, or is a single word, which the filter matches in all namespaces.</returns>
+    private NameSelection? ReadOption(ParseResult parsed, NameOption option) =>
+        parsed.GetValue(option)?.Contains('/', StringComparison.Ordinal) == true ? _namespaces.Read(parsed).ReadSelection(parsed, option) : null;
+
+    /// <summary>The filters that the names may stand for, the preferred one first.</summary>
+    private List<ObservedName> ReadNames(ParseResult parsed)
+    {
+        var scope = _namespaces.Read(parsed);
+        var name = scope.ReadSelection(parsed, _name)?.Name;
+        var filter = ParseFilter(parsed) with { Namespace = scope.Selected, Pod = parsed.GetValue(_pod), Service = parsed.GetValue(_service) };
+        IEnumerable<ObservedName> readings = [new ObservedName(filter)];
+        if (ReadOption(parsed, _pod)?.Name is { Kind: not EndpointKind.Any } pod)
+            readings = readings.SelectMany(others => ObservedName.ReadingsOf(pod, others with { Filter = others.Filter with { Pod = null } }));
+        if (ReadOption(parsed, _service)?.Name is { } service)
+            readings = readings.SelectMany(others => ObservedName.ReadingsOf(service with { Kind = EndpointKind.Service }, others));
+        if (name is null or { Kind: EndpointKind.Node })
+            return [.. readings];
+        var isRepeated = name.Kind switch
+        {
+            EndpointKind.Address => filter.Address is not null,
+            EndpointKind.Domain => filter.Domain is not null,
+            EndpointKind.Service => filter.Service is not null,
+            _ => filter.Pod is not null,
+        };
+        return isRepeated
+            ? throw new CommandException(ExitCode.Usage, $"{parsed.GetValue(_name)} and an option select the same kind of object: give one of them")
+            : [.. readings.SelectMany(others => ObservedName.ReadingsOf(name, others))];
     }
 
     private TrafficFilter ParseFilter(ParseResult parsed)

@@ -15,9 +15,9 @@ internal sealed class PolicyCommands : ICommandSource, ITraceView, IClusterObjec
     public void AddTo(CommandTree tree)
     {
         // Teams (namespace-scoped users) may run these commands with the listed options.
-        var policies = tree.AllowTeams(PoliciesCommand.Create(tree.Common), "--namespace", "--at", "--node", "--all-nodes");
+        var policies = tree.AllowTeams(PoliciesCommand.Create(tree.Common), "--at", "--node", "--all-nodes");
         tree.Add(CommandGroup.State, policies, "fabric policies", "fabric policies default/db-0", "fabric policies NetworkPolicy/default/db --verbose",
-            "fabric policies --at 02:55", "fabric policies -n shop");
+            "fabric policies --at 02:55", "fabric policies -n shop", "fabric policies deploy/web -n shop");
         // Other features add its subcommands.
         tree.Add(CommandGroup.Connections, new Command("policy", "Tests policies before they are applied, and suggests policies from recorded traffic."));
     }

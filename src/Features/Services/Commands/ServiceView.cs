@@ -1,4 +1,5 @@
 using System.Globalization;
+using Fabric.CommandLine.Commands;
 using Fabric.CommandLine.Output;
 using Fabric.Messages;
 
@@ -10,17 +11,16 @@ internal static class ServiceView
     private const int MaxEndpointsShown = 3;
 
     /// <summary>The part of the result that is about one Service.</summary>
-    /// <param name="name">NAMESPACE/NAME, or one of its addresses.</param>
-    public static ServicesResult Select(ServicesResult result, string name)
+    public static ServicesResult Select(ServicesResult result, NameSelection selection) => Where(result, selection.Name?.Address is { } address
+        ? result.Frontends.Where(f => f.Addresses.Any(a => a.Address == address)).Select(NameOf).ToHashSet().Contains
+        : selection.MatchesService);
+
+    /// <param name="isWanted">Takes a Service's NAMESPACE/NAME.</param>
+    public static ServicesResult Where(ServicesResult result, Func<string, bool> isWanted) => result with
     {
-        var services = !IpAddress.TryParse(name, null, out var address) ? [name]
-            : result.Frontends.Where(f => f.Addresses.Any(a => a.Address == address)).Select(NameOf).ToHashSet();
-        return result with
-        {
-            Frontends = [.. result.Frontends.Where(f => services.Contains(NameOf(f)))],
-            Faults = [.. result.Faults.Where(f => services.Contains(f.Service))],
-        };
-    }
+        Frontends = [.. result.Frontends.Where(f => isWanted(NameOf(f)))],
+        Faults = [.. result.Faults.Where(f => isWanted(f.Service))],
+    };
 
     /// <param name="filter">The Service that the result is about; null: all.</param>
     /// <param name="verbose">Show every endpoint.</param>

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Fabric.CommandLine;
+using Fabric.CommandLine.Commands;
 using Fabric.Kubernetes;
 
 namespace Fabric.WhatIf;
@@ -36,7 +37,7 @@ internal static class ManifestComparison
                 others.Add(new OtherObject(gone.Id, gone.File, ObjectAction.Deleted));
         }
         objects.AddRange(deleted.Select(text => new ProposedObject(ParseId(text, ns), "--delete", MustExist: true)));
-        var nodes = drained.Select(node => node.Split('/') is ["node" or "nodes" or "no", var name] ? name : node).Distinct();
+        var nodes = drained.Select(CommonOptions.WithoutNodeKind).Distinct();
         return new ProposedChange(ns, [.. objects], [.. nodes], [.. others], HasBase: previous is not null);
     }
 
@@ -80,6 +81,9 @@ internal static class ManifestComparison
         var parts = text.Split('/');
         if (parts.Length is not (2 or 3) || parts.Contains(""))
             throw new CommandException(ExitCode.Usage, $"--delete {text}: write KIND/NAME or KIND/NAMESPACE/NAME, such as deployment/web");
+        // As in all names, the namespace may also come first.
+        if (parts is [var first, var second, var name] && EvaluatedKind.Parse(first) is null && EvaluatedKind.Parse(second) is not null)
+            parts = [second, first, name];
         if (EvaluatedKind.Parse(parts[0]) is not { } kind)
         {
             throw new CommandException(ExitCode.Usage,

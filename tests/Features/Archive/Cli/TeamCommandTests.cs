@@ -16,6 +16,8 @@ public sealed class TeamCommandTests
     [InlineData("journal export copy", "you can run")]
     [InlineData("node remove a", "you can run")]
     [InlineData("why -A", "--all-namespaces is not available")]
+    [InlineData("observe web -A", "--all-namespaces is not available")]
+    [InlineData("policies -A", "--all-namespaces is not available")]
     [InlineData("why --journal journal.db", "--journal is not available")]
     [InlineData("--admin-socket other observe", "--admin-socket is not available")]
     [InlineData("policy test --admin-socket=other --delete a", "--admin-socket is not available")]

@@ -17,6 +17,7 @@ public sealed class PolicyIncidentTests(IncidentLab lab, ITestOutputHelper outpu
         await why.WorksAsync();
         scene.PutPolicy("lock", "db");
         await why.FailsAsync("fails", "policy", $"kubectl created NetworkPolicy {scene.Ns}/lock");
+        await OtherCommandsTakeTheSameNamesAsync(scene);
         why.PasteRemedy();
         await why.WorksAsync();
         Assert.False(await Scene.ReachesAsync(scene["bystander"].Namespace, scene.AddressOf("db-0"), Scene.TargetPort));
@@ -190,4 +191,25 @@ public sealed class PolicyIncidentTests(IncidentLab lab, ITestOutputHelper outpu
     private static async Task<bool> VisitAsync(Scene scene, string resolver, string name, IPAddress address, int port) =>
         await LabDns.AskAsync(scene.Client.Namespace, resolver, DnsWire.Query(name, scene.IsV6), within: TimeSpan.FromSeconds(2)) is { } answer
         && DnsWire.AddressesOf(answer).Count > 0 && await Scene.ReachesAsync(scene.Client.Namespace, address, port);
+
+    /// <summary>Asks the client's node, while a policy isolates the server on the other node.</summary>
+    private static async Task OtherCommandsTakeTheSameNamesAsync(Scene scene)
+    {
+        var (ns, server) = (scene.Ns, $"{scene.Ns}/db-0");
+        (string Line, string Expected)[] questions =
+        [
+            ($"trace deploy/web svc/db -n {ns}", $"{ns}/{Scene.FirstClient} → {scene.ClusterIp}, tcp port {Scene.Port}"),
+            ($"explain drop {ns}/web db-0:{Scene.TargetPort}", $"NetworkPolicy {ns}/lock"),
+            ($"observe sts/db -A --since 10m --address {scene.AddressOf("db-0")}", server),
+            ($"events sts/db -n {ns} -n 100", server),
+            ($"timeline {ns}/sts/db", server),
+            ($"policies {ns}/db", $"NetworkPolicy {ns}/lock"),
+            ($"ports {scene.AddressOf("db-0")} -A --at now", server),
+        ];
+        foreach (var (line, expected) in questions)
+        {
+            var run = await FabricTool.RunAsync(scene.Near, line.Split(' '));
+            Assert.True(run.Stdout.Contains(expected, StringComparison.Ordinal), $"fabric {line}: {run}");
+        }
+    }
 }

@@ -1,5 +1,7 @@
 using System.Globalization;
 using System.Text.Json;
+using Fabric.CommandLine;
+using Fabric.CommandLine.Commands;
 using Fabric.CommandLine.Output;
 using Fabric.Entities;
 using Fabric.History.Tests;
@@ -54,7 +56,8 @@ public sealed class ServiceTests : IAsyncLifetime
         var all = Answer(await AskAsync("services", "-o", "json"));
         all = all with { Faults = [new ServiceFaultEntry("default/empty", "not this"), new ServiceFaultEntry("shop/web", "spec.ports[1].port is 0")] };
         var written = new StringWriter();
-        ServiceView.Write(ServiceView.Select(all, "10.96.0.10"), "10.96.0.10", verbose: false, new TextOutput(written));
+        ServiceView.Write(ServiceView.Select(all, new NameSelection("10.96.0.10", EndpointName.Parse("10.96.0.10", ""))),
+            "10.96.0.10", verbose: false, new TextOutput(written));
         Assert.StartsWith("NOT SERVED: Service shop/web, spec.ports[1].port is 0\nSERVICE ", written.ToString(), StringComparison.Ordinal);
     }
 
