@@ -131,7 +131,7 @@ public sealed class PacketTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("web", "default/cache")]
+    [InlineData("default/svc/web", "default/cache")]
     [InlineData("default/web", "10.244.1.300")]
     [InlineData("default/web", "default/cache", "--proto", "icmp", "--port", "80")]
     [InlineData("default/web", "default/cache", "--new", "--established")]
