@@ -22,7 +22,7 @@ public enum EdgeHealth
 /// <summary>Derives the health of connections from their flow records, and names it.</summary>
 internal static class Health
 {
-    /// <summary>How long attempts must succeed after a failure. Without it, a Service with one broken endpoint would change its health with each attempt.</summary>
+    /// <summary>How long attempts must succeed after a failure. Otherwise one broken endpoint of a Service would make its health flap.</summary>
     private static readonly TimeSpan s_recoveryTime = TimeSpan.FromSeconds(30);
 
     /// <summary>How long a failure counts if no success follows. It is twice the longest delay with which the kubelet restarts a crashing client.</summary>

@@ -3,7 +3,7 @@ using System.Drawing;
 
 namespace Fabric.Ui.Traffic;
 
-/// <summary>Places a traffic graph in a picture of fixed width, which grows only downwards. No line crosses a box, and no label covers anything but lines.</summary>
+/// <summary>Places a traffic graph in a picture of fixed width, which grows only downwards. No line crosses a box, and labels cover only lines.</summary>
 /// <remarks>
 /// An edge passes other columns in lanes between their boxes. Edges of the same server and health share these lanes, so that a server that all
 /// workloads use, such as DNS, takes one lane. An edge within a column is an arc on its right, and a box's edge to itself is a loop above it.
