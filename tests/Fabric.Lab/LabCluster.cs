@@ -36,7 +36,8 @@ public sealed class LabCluster : IAsyncDisposable
             if (isOutsideOfGuest)
                 return new LabCluster(underlay, controlPlane, null);
             underlay.Namespace.Ip("address", "add", $"{ServerAddress}/24", "dev", LabUnderlay.Device);
-            return new LabCluster(underlay, controlPlane, new LabRelay(underlay.Namespace, IPAddress.Parse(ServerAddress), controlPlane.Port, controlPlane.Port));
+            var relay = new LabRelay(underlay.Namespace, IPAddress.Parse(ServerAddress), controlPlane.Port, controlPlane.Port);
+            return new LabCluster(underlay, controlPlane, relay);
         }
         catch (LabException)
         {

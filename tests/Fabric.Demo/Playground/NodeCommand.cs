@@ -3,7 +3,7 @@ using System.Net.Sockets;
 namespace Fabric.Demo.Playground;
 
 /// <summary>The command <c>playground</c>, which does to nodes what kubectl can't.</summary>
-/// <remarks>It sends a <see cref="NodeCommandServer"/> its words in one line. The answer is progress, then <see cref="EndOfOutput"/> and the exit code.</remarks>
+/// <remarks>It sends a <see cref="NodeCommandServer"/> its words in a line. The answer is progress, <see cref="EndOfOutput"/> and the exit code.</remarks>
 internal static class NodeCommand
 {
     public const string Name = "playground", Option = "--node-command";

@@ -48,7 +48,7 @@ internal sealed class NodeCommandServer : IDisposable
                 : request == "add" ? AddAsync(report)
                 : throw new DemoException("The request is unknown: see playground --help."));
         }
-        catch (Exception e) when (e is LabException or DemoException)
+        catch (Exception e) when (e is LabException or DemoException or IOException)
         {
             report.Failed(e.Message);
         }

@@ -15,7 +15,7 @@ internal sealed class Supervisor(PlaygroundFolder folder, Report report)
     /// <summary>The network namespace of the user's shell and browser.</summary>
     private const string MachineNetwork = "/proc/1/fd/9";
 
-    private const int NodeCount = 3;
+    private const int NodeCount = 3, WebUiAttempts = 5;
 
     /// <summary>Runs until it is killed, unless the control plane does not start.</summary>
     /// <returns>The exit code.</returns>
@@ -39,10 +39,16 @@ internal sealed class Supervisor(PlaygroundFolder folder, Report report)
         {
             await FillAsync(cluster);
         }
-        catch (Exception e) when (e is LabException or DemoException)
+        catch (Exception e) when (e is LabException or DemoException or IOException)
         {
             report.Failed(e.Message);
-            report.Line($"\nThe cluster is left as it is, and make down removes it. To look at it:\n\n  {folder.ExportLine}\n  kubectl get nodes,pods,events -A");
+            report.Line($"""
+
+                The cluster is left as it is, and make down removes it. To look at it:
+
+                  {folder.ExportLine}
+                  kubectl get nodes,pods,events -A
+                """);
         }
         await Console.Out.WriteAsync(EndOfStart);
         await server.ServeAsync();
@@ -78,6 +84,18 @@ internal sealed class Supervisor(PlaygroundFolder folder, Report report)
     private async Task<string> StartWebUiAsync()
     {
         var log = Path.Combine(folder.Lab, "web-ui.log");
+        // It gives up after 10 s without an answer, which a busy machine can exceed while the cluster is new.
+        for (var attempt = 0; attempt < WebUiAttempts; attempt++)
+        {
+            if (await TryStartWebUiAsync(log) is { } link)
+                return link;
+        }
+        throw new DemoException($"The web UI did not start: {await File.ReadAllTextAsync(log)}");
+    }
+
+    /// <returns>Its link; null if it has ended without one.</returns>
+    private async Task<string?> TryStartWebUiAsync(string log)
+    {
         // It reads the cluster through one agent, so it takes that of the node that can't be killed.
         using var ui = Process.Start(new ProcessStartInfo("nsenter",
             [$"--net={MachineNetwork}", "--", "sh", "-c", """exec kubectl fabric --node "$1" ui 2>"$0" """, log, PlaygroundCluster.SystemNode])
@@ -87,6 +105,6 @@ internal sealed class Supervisor(PlaygroundFolder folder, Report report)
         })!;
         var firstLine = ui.StandardOutput.ReadLineAsync();
         await LabWait.UntilAsync(() => Task.FromResult(firstLine.IsCompleted), "the web UI prints its link", TimeSpan.FromMinutes(3));
-        return await firstLine ?? throw new DemoException($"The web UI did not start: {await File.ReadAllTextAsync(log)}");
+        return await firstLine;
     }
 }
