@@ -170,7 +170,7 @@ $(DEMO): $(call sources,tests/Fabric.Demo tests/Fabric.Lab tests/Fabric.Kubernet
 DEMO_SHIPS = $(if $(KEEP),$(BINARIES),$(if $(KERNEL),out/fabric-cni out/fabric-node out/fabric))
 
 .PHONY: demo
-demo: ## Three nodes, nine pods, and what happens to them (K8S=1 KEEP=1: the tutorial's playground; K8S=1: as a Kubernetes cluster; KERNEL=1: dual stack on the kernel datapath; COMPAT=1: in other plugins' place; STORE=etcd; KEEP=1: leave it running)
+demo: ## With K8S=1 KEEP=1, start the tutorial's Kubernetes cluster. Else a tour of three nodes (K8S=1: with containerd; KERNEL=1: dual stack on the kernel datapath; COMPAT=1: in other plugins' place; STORE=etcd; KEEP=1: leave it running)
 ifneq ($(PLAYGROUND),)
 	$(if $(KERNEL)$(COMPAT)$(STORE),$(error K8S=1 KEEP=1 starts the playground, which takes none of KERNEL, COMPAT and STORE: leave them out))
 	@NATIVE=$(NATIVE) scripts/playground.sh

@@ -26,7 +26,7 @@ public sealed partial class DocumentTests
     public void A_page_of_the_manual_has_about_1200_words_at_most()
     {
         const int MaxWords = 1400;
-        string[] parts = ["README.md", "docs/concepts.md", "docs/install/", "docs/guides/", "docs/operate/"];
+        string[] parts = ["README.md", "docs/tutorial.md", "docs/concepts.md", "docs/install/", "docs/guides/", "docs/operate/"];
         foreach (var page in Tree.Ending(".md").Where(file => parts.Any(part => file.Path.StartsWith(part, StringComparison.Ordinal))))
         {
             if (page.Text.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries).Length is > MaxWords and var words)

@@ -36,10 +36,17 @@ public sealed partial class Manual
         };
     }
 
+    /// <summary>For a cluster that has Fabric already.</summary>
+    /// <param name="folder">Where the commands run, and the files are saved.</param>
+    /// <param name="environment">The variables that lead to the cluster and its commands.</param>
+    public Manual(string folder, IReadOnlyDictionary<string, string> environment) => (_folder, _environment) = (folder, environment.ToDictionary());
+
     /// <summary>The text between a heading of a page and the next one.</summary>
     /// <param name="page">The path below docs/.</param>
-    public static string Section(string page, string heading) => Assert.Single(
-        Heading().Split(File.ReadAllText(Path.Combine(LabCheckout.Root, "docs", page))), s => s.StartsWith($"{heading}\n", StringComparison.Ordinal));
+    public static string Section(string page, string heading) => Assert.Single(SectionsOf(page), s => s.StartsWith($"{heading}\n", StringComparison.Ordinal));
+
+    /// <summary>A page's headings below its title, in their order.</summary>
+    public static IEnumerable<string> HeadingsOf(string page) => SectionsOf(page).Skip(1).Select(section => section.Split('\n')[0]);
 
     /// <summary>Saves a section's files and runs its commands. A command must succeed, or else come to print the output that the page shows.</summary>
     /// <param name="node">The node that the page calls node-a. Commands with the prompt <c>#</c> run on it.</param>
@@ -79,6 +86,8 @@ public sealed partial class Manual
 
     public string Shell(string command) =>
         LabCommand.Run("bash", ["-ec", $"cd \"$0\"; {command}", _folder], _environment, deadline: CommandTimeout);
+
+    private static string[] SectionsOf(string page) => Heading().Split(File.ReadAllText(Path.Combine(LabCheckout.Root, "docs", page)));
 
     private static Regex PatternOf(string line) => new($"^{Regex.Escape(Normalize(line)).Replace("…", ".*", StringComparison.Ordinal)}$", RegexOptions.Multiline);
 

@@ -28,6 +28,7 @@ internal static class Shards
         ("cilium-migration", 15, Needs.Images, ["*/CiliumMigration"]),
         ("guides", 20, Needs.Images,
             ["GuideExample", "Routing/RoutingGuide", "Services/KubeletService", "Egress/KubeletEgress", "WhatIf/KubeletWhatIf", "Diagnosis/KubeletWhy"]),
+        ("tutorial", 15, Needs.Images | Needs.Ui, ["Tutorial"]),
         ("ip-pools-guide", 10, Needs.Images, ["IpPools/KubeletPool"]),
         ("ip-pools", 10, Needs.None, ["IpPools/*"]),
         ("packages", 10, Needs.Images | Needs.Package, ["Image", "ImageContent", "Package"]),
