@@ -1,5 +1,6 @@
 using Fabric.Linux.Interop;
 using Fabric.Linux.Netlink;
+using Fabric.Linux.Sockets;
 
 namespace Fabric.Linux.Conntrack;
 
@@ -8,7 +9,7 @@ namespace Fabric.Linux.Conntrack;
 public sealed class ConntrackEvents : IDisposable
 {
     private const uint NewGroup = 1, DestroyGroup = 3; // linux/netfilter/nfnetlink.h
-    private const int AttachFilter = 26, MemoryInfo = 55; // asm-generic/socket.h
+    private const int MemoryInfo = 55; // asm-generic/socket.h
 
     /// <summary>Holds about 60,000 waiting events.</summary>
     private const int BufferBytes = 32 << 20;
@@ -46,18 +47,14 @@ public sealed class ConntrackEvents : IDisposable
     /// <summary>Makes the kernel deliver a random sample of the events.</summary>
     /// <param name="oneIn">A power of two; 1 delivers all.</param>
     /// <exception cref="SystemCallException">The kernel refuses the filter.</exception>
-    public unsafe void Sample(uint oneIn)
+    public void Sample(uint oneIn)
     {
         if (!uint.IsPow2(oneIn))
             throw new ArgumentOutOfRangeException(nameof(oneIn), oneIn, "must be a power of two");
         // Classic BPF (linux/filter.h): load a random number, mask it, and accept the message if that gives 0.
-        var program = stackalloc Instruction[]
-        {
-            new(0x20, 0, 0, 0xffff_f038), new(0x54, 0, 0, oneIn - 1), new(0x15, 0, 1, 0), new(0x06, 0, 0, uint.MaxValue), new(0x06, 0, 0, 0),
-        };
-        var filter = new Filter(5, (nint)program);
-        if (Libc.SetSocketOption(_socket.Handle, Libc.SolSocket, AttachFilter, &filter, (uint)sizeof(Filter)) < 0)
-            throw SystemCallException.FromLastError("sample conntrack events");
+        ReadOnlySpan<BpfInstruction> program =
+            [new(0x20, 0, 0, 0xffff_f038), new(0x54, 0, 0, oneIn - 1), new(0x15, 0, 1, 0), new(0x06, 0, 0, uint.MaxValue), new(0x06, 0, 0, 0)];
+        SocketFilter.Attach(_socket.Handle, program, "sample conntrack events");
     }
 
     /// <summary>Reads the waiting events, and does not wait for more.</summary>
@@ -92,10 +89,4 @@ public sealed class ConntrackEvents : IDisposable
 
     /// <summary>Ends the subscription.</summary>
     public void Dispose() => _socket.Dispose();
-
-    /// <summary><c>struct sock_filter</c>.</summary>
-    private readonly record struct Instruction(ushort Code, byte IfTrue, byte IfFalse, uint Operand);
-
-    /// <summary><c>struct sock_fprog</c>.</summary>
-    private readonly record struct Filter(ushort Length, nint Instructions);
 }

@@ -10,7 +10,7 @@ internal static class Errno
     public const int NoEntry = 2, NoProcess = 3, Interrupted = 4, Again = 11, NoMemory = 12, AccessDenied = 13, Busy = 16, Exists = 17;
     public const int CrossDevice = 18, NoDevice = 19, Invalid = 22;
     public const int BadMessage = 74, NotSupported = 95, FamilyNotSupported = 97, AddressInUse = 98, AddressNotAvailable = 99;
-    public const int NetworkUnreachable = 101, NoBufferSpace = 105, TimedOut = 110, HostUnreachable = 113;
+    public const int NetworkDown = 100, NetworkUnreachable = 101, NoBufferSpace = 105, TimedOut = 110, HostUnreachable = 113;
 
     /// <summary>Whether the same request may succeed when repeated unchanged a moment later.</summary>
     public static bool IsTransient(int errno) =>

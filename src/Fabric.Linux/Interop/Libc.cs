@@ -51,6 +51,9 @@ internal static unsafe partial class Libc
     [LibraryImport("libc", EntryPoint = "recvmmsg", SetLastError = true)]
     public static partial int ReceiveMessages(SafeHandle socket, ReceivedHeader* messages, uint count, int flags, void* timeout);
 
+    [LibraryImport("libc", EntryPoint = "poll", SetLastError = true)]
+    public static partial int Poll(PollDescriptor* descriptors, nuint count, int timeoutMilliseconds);
+
     [LibraryImport("libc", EntryPoint = "ioctl", SetLastError = true)]
     public static partial int Ioctl(SafeHandle descriptor, nuint request, void* argument);
 
@@ -127,6 +130,27 @@ internal static unsafe partial class Libc
     {
         public MessageHeader Header;
         public uint Length;
+    }
+
+    /// <summary><c>struct pollfd</c> (poll(2)).</summary>
+    [StructLayout(LayoutKind.Sequential)]
+    public struct PollDescriptor
+    {
+        public int Descriptor;
+        public short Events;
+        public short ReturnedEvents;
+    }
+
+    /// <summary><c>struct sockaddr_ll</c> (packet(7)), without the hardware address at its end.</summary>
+    [StructLayout(LayoutKind.Sequential, Size = 20)]
+    public struct PacketAddress
+    {
+        public ushort Family;
+        public ushort Protocol;
+        public int Index;
+        public ushort HardwareType;
+        public byte PacketType;
+        public byte AddressLength;
     }
 
     /// <summary>The fields of <c>struct statx</c> (256 bytes, statx(2)) that identify a file.</summary>

@@ -1,7 +1,6 @@
 using System.Buffers.Binary;
 using System.Net;
 using System.Net.Sockets;
-using System.Runtime.InteropServices;
 using Fabric.Linux.Interop;
 using Microsoft.Win32.SafeHandles;
 
@@ -38,7 +37,7 @@ public sealed class AddressAnnouncer : IDisposable
         var etherType = address.AddressFamily == AddressFamily.InterNetwork
             ? Announcement.ArpEtherType
             : Announcement.Inet6EtherType;
-        var target = new PacketAddress
+        var target = new Libc.PacketAddress
         {
             Family = Libc.AfPacket,
             Protocol = BinaryPrimitives.ReverseEndianness(etherType),
@@ -47,7 +46,7 @@ public sealed class AddressAnnouncer : IDisposable
         };
         fixed (byte* data = frame)
         {
-            if (Libc.SendTo(_socket, data, (nuint)frame.Length, 0, &target, (uint)sizeof(PacketAddress)) < 0)
+            if (Libc.SendTo(_socket, data, (nuint)frame.Length, 0, &target, (uint)sizeof(Libc.PacketAddress)) < 0)
                 throw SystemCallException.FromLastError($"announce {address} on {link.Name}");
         }
     }
@@ -55,16 +54,4 @@ public sealed class AddressAnnouncer : IDisposable
     /// <summary>Closes the socket in the background.</summary>
     // The kernel waits for a grace period when a packet socket closes (packet_release, synchronize_net): about 10 ms that no caller need wait for.
     public void Dispose() => ThreadPool.UnsafeQueueUserWorkItem(static closing => closing.Dispose(), _socket, preferLocal: false);
-
-    /// <summary><c>struct sockaddr_ll</c> (packet(7)); the frame itself holds the hardware addresses.</summary>
-    [StructLayout(LayoutKind.Sequential, Size = 20)]
-    private struct PacketAddress
-    {
-        public ushort Family;
-        public ushort Protocol;
-        public int Index;
-        public ushort HardwareType;
-        public byte PacketType;
-        public byte AddressLength;
-    }
 }
