@@ -47,6 +47,7 @@ tests       iptables                     iptables-nft
 tests       libsqlite3-0                 libsqlite3.so.0
 tests       dnsmasq-base                 dnsmasq
 tests       tcpdump                      tcpdump
+tests       tshark                       tshark
 tests       nfdump                       nfcapd
 tests       fish                         fish
 tests       zsh                          zsh

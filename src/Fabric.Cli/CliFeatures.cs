@@ -1,5 +1,6 @@
 using Fabric.Archive;
 using Fabric.Bgp;
+using Fabric.Capture;
 using Fabric.Cilium;
 using Fabric.Compatibility;
 using Fabric.Diagnosis;
@@ -34,6 +35,7 @@ public static class CliFeatures
         EncryptionFeature.ForCommandLine(),
         FlowRecordsFeature.ForCommandLine(),
         DiagnosisFeature.ForCommandLine(),
+        CaptureFeature.ForCommandLine(),
         WhatIfFeature.ForCommandLine(),
         ArchiveFeature.ForCommandLine(),
         CompatibilityFeature.ForCommandLine(),

@@ -1,5 +1,6 @@
 using Fabric.CommandLine;
 using Fabric.CommandLine.Commands;
+using Fabric.CommandLine.Sources;
 using Fabric.Messages;
 
 namespace Fabric.Cli;
@@ -42,11 +43,16 @@ internal static class KubectlPlugin
         // The files that the web UI's --journal names are on this machine.
         if (AsksForHelp(args) || isWebUi && NeedsNoCluster(args))
             return await FabricCommand.InvokeAsync(args, serveUi);
-        var pods = new AgentPods(kubectl);
+        var (pods, parsed) = (new AgentPods(kubectl), FabricCommand.BuildRoot().Parse(args));
         var call = new PluginCommand(kubectl, node, args, local => FabricCommand.InvokeAsync(local, serveUi))
         {
-            NeedsContext = NamespaceOptions.NeedsContext(FabricCommand.BuildRoot().Parse(args)),
+            NeedsContext = NamespaceOptions.NeedsContext(parsed),
         };
+        if (parsed.CommandResult.Command.Options.OfType<ThroughKubectlOption>().SingleOrDefault() is { } throughKubectl)
+        {
+            string[] nodeOption = node is null ? [] : ["--node", node];
+            return await FabricCommand.InvokeAsync([.. nodeOption, .. await call.ApplyContextDefaultsAsync(), throughKubectl.Name], serveUi, kubectl);
+        }
         if (await pods.IsExecForbiddenAsync() && await RunWithoutExecAsync(call) is { } exitCode)
             return exitCode;
         if (await pods.ChooseAsync(node) is not { } pod)
@@ -55,8 +61,7 @@ internal static class KubectlPlugin
         {
             // The web UI runs locally for the browser, and reaches the agent through a relay.
             await using var relay = new AdminRelay(() =>
-                kubectl.Start(["exec", "-n", Namespace, "-i", pod, "-c", "fabric-node", "--", "fabric", RelayCommand.Name],
-                    captureStdout: true, hasInput: true));
+                kubectl.Start(AgentPods.ExecArguments(pod, AdminRelay.CommandName), captureStdout: true, hasInput: true));
             return await FabricCommand.InvokeAsync(["--admin-socket", relay.Path, .. args], serveUi);
         }
         (args, var input) = await call.PrepareRemoteCallAsync();

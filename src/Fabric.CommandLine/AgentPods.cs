@@ -21,6 +21,9 @@ public sealed class AgentPods(Kubectl kubectl)
     /// <summary>The notice that names the chosen node, if the user did not specify one.</summary>
     public static string ChosenNodeNotice(string node) => $"fabric: querying node {node}; choose another with kubectl fabric --node NAME";
 
+    /// <summary>The arguments of kubectl that run a command of <c>fabric</c> in an agent's pod, with standard input.</summary>
+    public static string[] ExecArguments(string pod, string command) => ["exec", "-n", Namespace, "-i", pod, "-c", "fabric-node", "--", "fabric", command];
+
     /// <summary>Whether the API server says that the user may not exec. If it does not answer, the next call of kubectl reports that.</summary>
     public async Task<bool> IsExecForbiddenAsync()
     {
@@ -32,9 +35,10 @@ public sealed class AgentPods(Kubectl kubectl)
     }
 
     /// <param name="node">Null for any node.</param>
+    /// <param name="isQuiet">Whether it does not matter to the user which node is chosen.</param>
     /// <returns>The pod's name; null if kubectl failed and printed the reason.</returns>
     /// <exception cref="CommandException">No agent is running on the node, or no agent responds.</exception>
-    public async Task<string?> ChooseAsync(string? node)
+    public async Task<string?> ChooseAsync(string? node, bool isQuiet = false)
     {
         using var get = kubectl.Start(
         [
@@ -58,12 +62,13 @@ public sealed class AgentPods(Kubectl kubectl)
         }
         if (node is not null || pods.Length == 1)
         {
-            if (!pods[0].IsReady)
+            if (!pods[0].IsReady && !isQuiet)
                 ProgressLine.WriteMessage($"fabric: the agent of {pods[0].Node} is not ready; if the node is down, kubectl gives up after 30 s");
             return pods[0].Name;
         }
         var chosen = await FindResponsivePodAsync(new Queue<Pod>(pods.Take(MaxProbes)));
-        ProgressLine.WriteMessage(ChosenNodeNotice(chosen.Node));
+        if (!isQuiet)
+            ProgressLine.WriteMessage(ChosenNodeNotice(chosen.Node));
         return chosen.Name;
     }
 

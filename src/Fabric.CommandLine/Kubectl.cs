@@ -38,15 +38,17 @@ public sealed class Kubectl(ImmutableArray<string> options)
     }
 
     /// <param name="captureStderr">Whether standard error is redirected too.</param>
+    /// <param name="ignoresInterrupt">Whether it survives Ctrl-C, so that the caller can end it in order.</param>
     /// <exception cref="CommandException">kubectl can't be started.</exception>
-    public Process Start(IEnumerable<string> arguments, bool captureStdout, bool hasInput = false, bool captureStderr = false)
+    public Process Start(IEnumerable<string> arguments, bool captureStdout, bool hasInput = false, bool captureStderr = false, bool ignoresInterrupt = false)
     {
         try
         {
-            return Process.Start(new ProcessStartInfo("kubectl", [.. options, .. arguments])
+            var start = new ProcessStartInfo("kubectl", [.. options, .. arguments])
             {
                 RedirectStandardOutput = captureStdout, RedirectStandardInput = hasInput, RedirectStandardError = captureStderr,
-            })!;
+            };
+            return Process.Start(ignoresInterrupt ? Interrupts.Ignoring(start) : start)!;
         }
         catch (Win32Exception e)
         {

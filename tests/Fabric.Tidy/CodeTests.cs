@@ -110,9 +110,9 @@ public sealed partial class CodeTests
         [
             // The escaping output itself.
             "src/Fabric.CommandLine/Output/",
-            // These write archives and HTTP responses, or relay the escaped output of another fabric process.
+            // These write archives, packets and HTTP responses, or relay the escaped output of another fabric process.
             "src/Fabric.Cli/Commands/JournalCommand.cs", "src/Fabric.Cli/Commands/RelayCommand.cs", "src/Fabric.Cli/SupportBundles/SupportBundleCommand.cs",
-            "src/Fabric.Cli/KubectlPlugin.cs", "src/Features/Archive/Users/HistoryGateway.cs",
+            "src/Fabric.Cli/KubectlPlugin.cs", "src/Features/Archive/Users/HistoryGateway.cs", "src/Features/Capture/Files/CaptureOutput.cs",
         ];
         Find(Tree.CSharp.Under("src/").Where(file => !exempt.Any(path => file.Path.StartsWith(path, StringComparison.Ordinal))), RawOutput(),
             match => $"{match}: a tenant's text could control the terminal; use TextOutput or ProgressLine.WriteMessage");

@@ -2,17 +2,16 @@ using System.CommandLine;
 using System.Net.Sockets;
 using Fabric.CommandLine;
 using Fabric.CommandLine.Commands;
+using Fabric.CommandLine.Sources;
 
 namespace Fabric.Cli;
 
-/// <summary><c>fabric relay</c>: connects standard input and output to the admin socket. <c>kubectl fabric ui</c> runs it in the agent's container.</summary>
+/// <summary><c>fabric relay</c>: connects standard input and output to the admin socket. <c>kubectl fabric</c> runs it in the agent's container.</summary>
 internal static class RelayCommand
 {
-    public const string Name = "relay";
-
     public static Command Create(CommonOptions common)
     {
-        var command = new Command(Name, "Connects standard input and output to the agent's admin socket.") { Hidden = true };
+        var command = new Command(AdminRelay.CommandName, "Connects standard input and output to the agent's admin socket.") { Hidden = true };
         command.SetAction(async (parsed, cancellationToken) =>
         {
             var socket = parsed.GetValue(common.AdminSocket)!;

@@ -18,6 +18,9 @@ public static class ProgressLine
     private static Timer? s_timer;
     private static bool s_isShown;
 
+    /// <summary>What a command has done so far, shown instead of the bytes read.</summary>
+    public static string? Detail { get; set; }
+
     public static void Begin()
     {
         if (Console.IsErrorRedirected)
@@ -54,8 +57,8 @@ public static class ProgressLine
             // The callback may have started before the timer was disposed.
             if (s_timer is null)
                 return;
-            Console.Error.Write(string.Create(CultureInfo.InvariantCulture,
-                $"{Clear}{elapsed.TotalSeconds:0} s{(read >= MinReportedBytes ? $", {Humanize.Bytes(read)} read" : "")} …"));
+            var detail = Detail ?? (read >= MinReportedBytes ? $"{Humanize.Bytes(read)} read" : null);
+            Console.Error.Write(string.Create(CultureInfo.InvariantCulture, $"{Clear}{elapsed.TotalSeconds:0} s{(detail is null ? "" : $", {detail}")} …"));
             s_isShown = true;
         }
     }

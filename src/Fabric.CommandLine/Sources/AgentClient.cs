@@ -141,6 +141,24 @@ public sealed class AgentClient : IDisposable
             yield return line;
     }
 
+    /// <summary>Sends a POST that switches the connection to another protocol (RFC 9110, 7.8).</summary>
+    /// <returns>The connection, for the caller to dispose.</returns>
+    /// <exception cref="CommandException">The agent did not respond, or returned an error.</exception>
+    public async Task<Stream> UpgradeAsync(string path, string protocol, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        deadline.CancelAfter(timeout);
+        try
+        {
+            var response = await SendAsync(HttpMethod.Post, path, deadline.Token, upgrade: protocol);
+            return await response.Content.ReadAsStreamAsync(deadline.Token);
+        }
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+        {
+            throw new CommandException(ExitCode.Unreachable, $"the agent did not answer within {timeout.TotalSeconds:0} s");
+        }
+    }
+
     public void Dispose() => _http.Dispose();
 
     private static async Task<string?> ReadLineAsync(StreamReader reader, CancellationToken cancellationToken)
@@ -155,7 +173,8 @@ public sealed class AgentClient : IDisposable
         }
     }
 
-    private async Task<HttpResponseMessage> SendAsync(HttpMethod method, string path, CancellationToken cancellationToken, HttpContent? content = null)
+    private async Task<HttpResponseMessage> SendAsync(
+        HttpMethod method, string path, CancellationToken cancellationToken, HttpContent? content = null, string? upgrade = null)
     {
         if (_node is { } other)
         {
@@ -164,6 +183,11 @@ public sealed class AgentClient : IDisposable
                 : throw new CommandException(ExitCode.Usage, $"--node {other}: only queries are forwarded to another node; run this command on {other}");
         }
         using var request = new HttpRequestMessage(method, _prefix + path) { Content = content };
+        if (upgrade is not null)
+        {
+            request.Headers.Add("Connection", "Upgrade");
+            request.Headers.Add("Upgrade", upgrade);
+        }
         HttpResponseMessage response;
         try
         {
@@ -173,7 +197,7 @@ public sealed class AgentClient : IDisposable
         {
             throw Unreachable(e);
         }
-        if (response.IsSuccessStatusCode)
+        if (upgrade is null ? response.IsSuccessStatusCode : response.StatusCode == HttpStatusCode.SwitchingProtocols)
             return response;
         using (response)
             throw ErrorResponse(response.StatusCode, await response.Content.ReadAsByteArrayAsync(cancellationToken));

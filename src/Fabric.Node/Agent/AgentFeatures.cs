@@ -7,6 +7,7 @@ using Fabric.Agent.Options;
 using Fabric.Agent.Remoting;
 using Fabric.Archive.Agent;
 using Fabric.Bgp.Agent;
+using Fabric.Capture.Agent;
 using Fabric.Compatibility.Agent;
 using Fabric.Diagnosis.Agent;
 using Fabric.DomainNames.Agent;
@@ -42,6 +43,7 @@ public static class AgentFeatures
         EncryptionAgentFeature.ForAgent(),
         FlowRecordsAgentFeature.ForAgent(),
         DiagnosisAgentFeature.ForAgent(),
+        CaptureAgentFeature.ForAgent(),
         WhatIfAgentFeature.ForAgent(),
         ArchiveAgentFeature.ForAgent(),
         CompatibilityAgentFeature.ForAgent(),

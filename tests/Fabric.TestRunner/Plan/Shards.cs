@@ -39,6 +39,7 @@ internal static class Shards
         ("service-incidents", 20, Needs.None, ["Diagnosis/ServiceIncident"]),
         ("policy-incidents", 20, Needs.None, ["Diagnosis/PolicyIncident"]),
         ("generated-incidents", 10, Needs.None, ["Diagnosis/ClientOracle"]),
+        ("capture", 10, Needs.None, ["Capture/*"]),
         ("node-incidents", 20, Needs.None, ["Diagnosis/*"]),
         ("archive-chart", 10, Needs.Images, ["Archive/KubeletArchive"]),
         ("archive-removal", 20, Needs.Images, ["Archive/KubeletRemoval"]),

@@ -37,6 +37,8 @@ internal static class DiagnosisView
         var foldedHeading = isVerbose ? "Also recorded:" : "Also recorded (--verbose has the details):";
         foreach (var line in result.Folded.IsEmpty ? [] : result.Folded.Select(folded => $"  {folded.Text}").Prepend(foldedHeading).Prepend(""))
             yield return line;
+        foreach (var line in result.NextStep is { } step ? ["", step.Text, .. step.CommandLines.Select(command => $"  {command}")] : Array.Empty<string>())
+            yield return line;
         var caveats = result.Caveats.Concat(isVerbose ? result.MinorNotes : []).ToList();
         foreach (var line in caveats.Count == 0 ? [] : caveats.Select(note => $"! {note}").Prepend(""))
             yield return line;

@@ -139,12 +139,14 @@ internal sealed class WhyCommand(CommonOptions common)
         }
     }
 
-    private Task<DiagnosisResult> DiagnoseAsync(EvidenceSource source, ParseResult parsed)
+    private async Task<DiagnosisResult> DiagnoseAsync(EvidenceSource source, ParseResult parsed)
     {
         var scope = _namespaces.Read(parsed);
         var ns = scope.Name;
         var (protocol, port) = (parsed.GetValue(_protocol) is { } name ? PacketDescription.ParseProtocol(name) : (PacketProtocol?)null, parsed.GetValue(_port));
-        return (parsed.GetValue(_source), parsed.GetValue(_target)) switch
+        var questionNs = scope.IsAll ? null : scope.IsExplicit || NamespaceOptions.NeedsContext(parsed) ? ns : null;
+        var question = new WhyQuestion(parsed.GetValue(_source), parsed.GetValue(_target), questionNs, protocol, port);
+        var diagnosis = (question.Source, question.Target) switch
         {
             (null, _) => scope.IsAll ? FailureSurvey.RunForClusterAsync(source) : FailureSurvey.RunForNamespaceAsync(source, ns),
             (var end, null) => FailureSurvey.RunForNameAsync(source, EndpointName.Parse(end, ns), protocol, port),
@@ -153,6 +155,7 @@ internal sealed class WhyCommand(CommonOptions common)
             var (from, to) => ConnectionDiagnosis.DiagnoseAsync(
                 source, from, to, (ns, scope.IsExplicit), protocol, port, parsed.GetValue(_established)),
         };
+        return NextStep.AddTo(await diagnosis, source, question);
     }
 
     /// <returns>Null unless the arguments name one packet, as those of <c>fabric trace</c> do.</returns>

@@ -24,6 +24,10 @@ public sealed record DiagnosisResult(DiagnosisStatus Status, string Summary, Dat
     /// <summary>In a survey, a line for each kind of failure that a healthy cluster has too. These don't count for the status.</summary>
     public ImmutableArray<FoldedFailures> Folded { get; init; } = [];
 
+    /// <summary>How to investigate further; null unless the evidence leaves the cause open.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public Remedy? NextStep { get; init; }
+
     /// <summary>The incidents that <see cref="Folded"/> does not cover.</summary>
     [JsonIgnore]
     public ImmutableArray<Incident> ProminentIncidents => Incidents.RemoveAll(incident => incident.FoldedAs is not null);

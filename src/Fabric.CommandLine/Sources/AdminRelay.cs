@@ -1,14 +1,16 @@
 using System.Diagnostics;
 using System.Net.Sockets;
-using Fabric.CommandLine;
 using Fabric.CommandLine.Output;
 
-namespace Fabric.Cli;
+namespace Fabric.CommandLine.Sources;
 
 /// <summary>A local socket that forwards to a remote agent's admin socket. Each connection uses its own relay process.</summary>
 /// <remarks>No node needs a listening port, and access is controlled by the permission to start that process.</remarks>
-internal sealed class AdminRelay : IAsyncDisposable
+public sealed class AdminRelay : IAsyncDisposable
 {
+    /// <summary>The hidden command at the other end.</summary>
+    public const string CommandName = "relay";
+
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("fabric-relay-");
     private readonly Socket _listener = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
     private readonly CancellationTokenSource _stop = new();

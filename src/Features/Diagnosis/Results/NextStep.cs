@@ -1,0 +1,39 @@
+using Fabric.History;
+using Fabric.Messages;
+
+namespace Fabric.Diagnosis;
+
+/// <summary>The arguments of a query, as the user wrote them.</summary>
+/// <param name="Namespace">Null if the names don't depend on one. Without names, null means the whole cluster.</param>
+public sealed record WhyQuestion(string? Source, string? Target, string? Namespace, PacketProtocol? Protocol, ushort? Port);
+
+/// <summary>A feature that can investigate further where the recorded evidence ends.</summary>
+public interface INextStepSource : IContribution
+{
+    /// <param name="symptoms">What is known to go wrong; empty if nothing is.</param>
+    Remedy Suggest(WhyQuestion question, IReadOnlyList<Cause> symptoms);
+}
+
+/// <summary>Decides whether a result leaves the question open.</summary>
+internal static class NextStep
+{
+    /// <summary>Adds a suggestion if something fails now for an unknown reason, or if nothing shows whether a connection works.</summary>
+    public static DiagnosisResult AddTo(DiagnosisResult result, EvidenceSource source, WhyQuestion question)
+    {
+        // Nothing more can be observed about the past, and a team (a namespace-scoped user) has no further tools.
+        if (!source.IsLive || source.Range.Until is not null || source.Team is not null)
+            return result;
+        return AddTo(result, question, InstalledFeatures.Of<INextStepSource>().FirstOrDefault());
+    }
+
+    internal static DiagnosisResult AddTo(DiagnosisResult result, WhyQuestion question, INextStepSource? tool)
+    {
+        var symptoms = result.ProminentIncidents.Where(incident => incident.To is null).Select(incident => incident.Cause).Where(IsSymptom).ToList();
+        var isUndecided = question.Target is not null && result.Status is DiagnosisStatus.Allowed or DiagnosisStatus.Unknown;
+        return symptoms.Count > 0 || isUndecided ? result with { NextStep = tool?.Suggest(question, symptoms) } : result;
+    }
+
+    /// <summary>These say how connections fail, but not why.</summary>
+    private static bool IsSymptom(Cause cause) => cause
+        is Cause.Refused or Cause.NoAnswer or Cause.Unreachable or Cause.Reset or Cause.Closed or Cause.NoReply or Cause.Stalled or Cause.InsidePod;
+}
