@@ -6,7 +6,9 @@ using Fabric.Messages;
 namespace Fabric.Node.Install;
 
 /// <summary>Removes the agent's changes from the Node object.</summary>
-internal sealed class NodeObjectCleanup(KubernetesTarget target, NodeName node, IEnumerable<HostCleanup> features, TimeProvider time) : IDisposable
+/// <param name="isRequired">False if the user has not named an API server. On a host outside a pod, that of the store is often out of reach.</param>
+internal sealed class NodeObjectCleanup(KubernetesTarget target, NodeName node, bool isRequired, IEnumerable<HostCleanup> features, TimeProvider time)
+    : IDisposable
 {
     // Kept between attempts, so that each one tries the next of the API server's endpoints.
     private KubernetesApi? _api;
@@ -27,6 +29,10 @@ internal sealed class NodeObjectCleanup(KubernetesTarget target, NodeName node, 
         catch (KubernetesException e) when (e.Fault is ApiFault.NotFound)
         {
             // The Node object has been deleted.
+        }
+        catch (KubernetesException e) when (!isRequired)
+        {
+            report($"Node {node} is left as it is: {e.Message}. To clean it, run this again with a kubeconfig's path as --kubernetes");
         }
         catch (KubernetesException e)
         {

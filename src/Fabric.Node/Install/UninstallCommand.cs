@@ -51,7 +51,7 @@ internal static class UninstallCommand
             HostCleanup[] features = [.. AgentFeature.All.Select(feature => feature.CleanupOf(raw))];
             // A feature may need the journal to find the API server, so the journal is removed last.
             using var nodeCleanup = options.NodeObject is var (api, node)
-                ? new NodeObjectCleanup(IStartStep.LocateApi(api, raw, time), node, features, time) : null;
+                ? new NodeObjectCleanup(IStartStep.LocateApi(api, raw, time), node, isRequired: raw.Text("kubernetes") != "auto", features, time) : null;
             Uninstallation CreateUninstallation(Action<string> report) => new(raw.Text("state-dir")!, [raw.Text("cni-socket")!, raw.Text("admin-socket")!],
                 DeferredDel.DirectoryOf(raw.Text("cni-socket")!), raw.Text("ovs-db")!, new Sysctl(raw.Text("sysctl-dir")!), features, time, report)
             {

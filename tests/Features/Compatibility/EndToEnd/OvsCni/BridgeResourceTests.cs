@@ -42,6 +42,10 @@ public sealed class BridgeResourceTests(BridgeResourceLab lab) : IClassFixture<B
         Assert.Contains("or off to leave the Node as it is", failure.Message, StringComparison.Ordinal);
         Assert.True(Directory.Exists(node.Options["state-dir"]), "the state stays for the next attempt");
 
+        string[] implied = ["--kubernetes=auto", $"--cluster-store=kubernetes:?kubeconfig={Path.Combine(node.Ovs.Folder, "missing")}"];
+        var others = command.Where(word => word.Split('=')[0] is not ("--kubernetes" or "--cluster-store"));
+        Assert.Contains("is left as it is", node.Namespace.Run([.. others, .. implied]), StringComparison.Ordinal);
+
         node.Namespace.Run(command);
         Assert.Equal((false, false), await MarksAsync());
 
