@@ -62,10 +62,15 @@ internal sealed class PendingDiagnosis(JournalSource journals, ReachQuery? query
         }
     }
 
-    private Task<DiagnosisResult> DiagnoseAsync(EvidenceSource source) => query is null ? FailureSurvey.RunForClusterAsync(source)
-        : ConnectionDiagnosis.DiagnoseAsync(source, query.From, query.To, ("default", false),
-            query.Protocol is { } name ? PacketDescription.ParseProtocol(name) : null,
+    private async Task<DiagnosisResult> DiagnoseAsync(EvidenceSource source)
+    {
+        if (query is null)
+            return await FailureSurvey.RunForClusterAsync(source);
+        var question = new WhyQuestion(query.From, query.To, null, query.Protocol is { } name ? PacketDescription.ParseProtocol(name) : null,
             query.Protocol == ReachQuery.Ping ? null : query.Port);
+        var result = await ConnectionDiagnosis.DiagnoseAsync(source, query.From, query.To, ("default", false), question.Protocol, question.Port);
+        return NextStep.AddTo(result, source, question);
+    }
 
     private EvidenceQuery RangeBefore(DateTimeOffset newest)
     {
