@@ -144,7 +144,8 @@ internal sealed class CaptureRun(IClusterAccess access, CaptureRequest request, 
     private void Handle(NodeReport report)
     {
         var (name, node) = (report.From.Node, _nodes[report.From.Node]);
-        if (report.Packets is { } packets)
+        // A packet that only the first node has would look as if it had been lost.
+        if (report.Packets is { } packets && _began is not null)
             file.AddPackets(name, packets);
         if (report.Message is not { } message)
             return;
