@@ -1,6 +1,5 @@
 using Fabric.FlowRecords;
 using Fabric.Messages;
-using Fabric.Policy;
 using Fabric.Ui.Traffic;
 using static Fabric.History.Tests.Traffic.Flows;
 

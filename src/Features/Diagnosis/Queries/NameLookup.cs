@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using Fabric.CommandLine;
 using Fabric.CommandLine.Sources;
 using Fabric.History;
-using Fabric.Messages;
 
 namespace Fabric.Diagnosis;
 
