@@ -35,6 +35,7 @@ public sealed partial class TutorialTests : IDisposable
         await MustOpenAsync(new Uri(Link().Match(welcome).Value));
 
         var manual = PasteIntoShell(ExportLine().Match(welcome).Value);
+        PlaygroundCaptures.Try(manual);
         // The first section starts the playground, and the last one removes it.
         foreach (var heading in Manual.HeadingsOf(Page).ToArray()[1..^1])
             manual.Run(Page, heading);
