@@ -105,11 +105,30 @@ internal sealed class TraceCommand(CommonOptions options)
     private async Task<(TraceResult Result, bool IsKnown)> TraceAsync(
         PacketQuery query, EventBound? at, ParseResult parsed, CancellationToken cancellationToken)
     {
-        await using var journals = await JournalSet.OpenAsync(await _history.FindAsync(parsed, cancellationToken, QuerySubject.Of(query)), cancellationToken);
+        // Only a trace shows which further nodes decide, such as those of a Service's endpoints or of an egress IP.
+        var (subjects, followed) = (QuerySubject.Of(query), new HashSet<NodeName>());
+        var paths = await _history.FindAsync(parsed, cancellationToken, subjects);
+        while (true)
+        {
+            var (result, isKnown, unvisited) = await TraceAsync(paths, query, at, parsed, cancellationToken);
+            QuerySubject[] further = [.. unvisited.Where(followed.Add).Select(node => new QuerySubject("the next hop", null) { Node = node })];
+            subjects = [.. subjects, .. further];
+            var more = further.Length == 0 ? paths : await _history.FindAsync(parsed, cancellationToken, subjects);
+            if (more.Length <= paths.Length)
+                return (result, isKnown);
+            paths = more;
+        }
+    }
+
+    private async Task<(TraceResult Result, bool IsKnown, NodeName[] Unvisited)> TraceAsync(
+        string[] paths, PacketQuery query, EventBound? at, ParseResult parsed, CancellationToken cancellationToken)
+    {
+        await using var journals = await JournalSet.OpenAsync(paths, cancellationToken);
         await using var evaluator = await CreateEvaluatorAsync(parsed, journals, at, cancellationToken);
         var destination = ITraceStep.All.Aggregate(Destination.Untranslated, (found, step) => step.Resolve(found, journals.Nodes, query));
         var isKnown = IsAttached(query.Source) && (IsAttached(query.Target) || destination is not { Endpoints: null, Fault: null });
-        return (await TraceQuery.RunAsync(journals, query, evaluator, cancellationToken), isKnown);
+        var (result, unvisited) = await TraceQuery.FollowAsync(journals, query, evaluator, cancellationToken);
+        return (result, isKnown, unvisited);
 
         bool IsAttached(PacketEndpoint end) => end.Pod is null || journals.Nodes.Any(node => node.State.Ports.Values.Any(end.Matches));
     }

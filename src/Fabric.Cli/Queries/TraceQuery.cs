@@ -1,5 +1,6 @@
 using Fabric.CommandLine.Sources;
 using Fabric.History;
+using Fabric.Messages;
 
 namespace Fabric.Cli;
 
@@ -7,9 +8,18 @@ namespace Fabric.Cli;
 internal static class TraceQuery
 {
     /// <param name="journals">Must already be replayed to the requested time (<see cref="JournalSet.LoadStateAtAsync"/>).</param>
-    public static async Task<TraceResult> RunAsync(JournalSet journals, PacketQuery query, PacketEvaluator evaluator, CancellationToken cancellationToken)
+    public static async Task<TraceResult> RunAsync(JournalSet journals, PacketQuery query, PacketEvaluator evaluator, CancellationToken cancellationToken) =>
+        (await FollowAsync(journals, query, evaluator, cancellationToken)).Result;
+
+    /// <returns>Also the nodes that a packet was sent to, but whose journals are not among these.</returns>
+    /// <inheritdoc cref="RunAsync"/>
+    public static async Task<(TraceResult Result, NodeName[] Unvisited)> FollowAsync(
+        JournalSet journals, PacketQuery query, PacketEvaluator evaluator, CancellationToken cancellationToken)
     {
         var exchange = await evaluator.TraceAsync(journals.Nodes, query, cancellationToken);
-        return await new TraceReport(journals.ByNode).BuildAsync(query, exchange, journals.TracedNodes, evaluator.Name, cancellationToken);
+        var outcomes = exchange.EndpointExchanges.Prepend(exchange).SelectMany(each => (PacketOutcome?[])[each.Packet?.Outcome, each.Reply?.Outcome]);
+        var unvisited = outcomes.OfType<PacketOutcome.SentToPeer>().Select(sent => sent.Peer).OfType<NodeName>();
+        return (await new TraceReport(journals.ByNode).BuildAsync(query, exchange, journals.TracedNodes, evaluator.Name, cancellationToken),
+            [.. unvisited.Distinct()]);
     }
 }

@@ -55,7 +55,9 @@ public sealed class PacketEvaluator : IAsyncDisposable
         }
         catch (ScratchSwitchException e)
         {
-            warn($"fabric: {e.Message}; the flows are evaluated without Open vSwitch");
+            warn(e.IsNotInstalled
+                ? "fabric: Open vSwitch's programs are not available to this command, so it evaluates the flows itself"
+                : $"fabric: {e.Message}; the flows are evaluated without Open vSwitch");
             if (Directory.Exists(folder))
                 Directory.Delete(folder, recursive: true);
             return ForRecordedFlows();
