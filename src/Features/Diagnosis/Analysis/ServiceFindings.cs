@@ -61,7 +61,9 @@ internal sealed class ServiceFindings(ServiceTimeline timeline)
                 new Remedy("Set its ipFamilyPolicy to PreferDualStack:", $"kubectl edit service {DiagnosisText.KubectlArgs(Key)}"));
         }
         var slices = SlicesRemedy(service, "See its EndpointSlices:");
-        if (!familyEndpoints.Exists(e => e.Period.Overlaps(gap)) && timeline.Endpoints.Any(e => IsReady(e) && e.Period.To >= gap.To))
+        // Each family has its own EndpointSlice, so the other family's endpoints may arrive a moment earlier.
+        var hasOtherFamily = timeline.Endpoints.Any(e => IsReady(e) && e.Period.To >= gap.To && gap.To - e.Period.From > Attempt.Tolerance);
+        if (!familyEndpoints.Exists(e => e.Period.Overlaps(gap)) && hasOtherFamily)
         {
             return Create(Cause.NoEndpoint, $"Service {Key} has no {route.Source.Family} endpoint", gap,
                 slices with { Text = $"Check that its pods have {route.Source.Family} addresses, and see its EndpointSlices:" }) with

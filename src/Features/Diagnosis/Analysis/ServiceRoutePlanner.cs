@@ -108,8 +108,16 @@ internal sealed class ServiceRoutePlanner(EvidenceSource source, ConnectionQuery
             route.Legs.Add(new Leg(new ConnectionEnd(node, null, [endpoint.Address], Period.Always), endpoint.Period,
                 packet with { IsEstablished = connection.IsEstablished }));
         }
-        route.Findings.AddRange(period.Except(serving.Select(e => e.Period))
-            .Select(gap => _findings.NoEndpoint(route, service, port, familyEndpoints, portEndpoints, gap)));
+        foreach (var gap in period.Except(serving.Select(e => e.Period)))
+        {
+            // The endpoints follow a repaired selector a moment later. That moment still belongs to the previous version's failure.
+            var previous = gap.To - gap.From > Attempt.Tolerance ? -1
+                : route.Findings.FindIndex(finding => finding.Cause == Cause.NoEndpoint && finding.Period.To == gap.From);
+            if (previous < 0)
+                route.Findings.Add(_findings.NoEndpoint(route, service, port, familyEndpoints, portEndpoints, gap));
+            else
+                route.Findings[previous] = route.Findings[previous] with { Period = route.Findings[previous].Period with { To = gap.To } };
+        }
     }
 
     /// <summary>The address with which a pod arrives at another node's node port; null for any other route.</summary>

@@ -1,0 +1,47 @@
+using Fabric.Diagnosis;
+using Fabric.Messages;
+
+namespace Fabric.Cli.Tests;
+
+/// <summary>A repair reaches a Service and its EndpointSlices at different moments, which must not change the cause of the past failure.</summary>
+[Trait("Feature", "diagnosis")]
+[Trait("Tier", "release")]
+public sealed class RepairedServiceTests : WorkloadIncidentTestBase
+{
+    [Fact]
+    public async Task The_other_familys_earlier_endpoint_is_not_the_cause()
+    {
+        var otherFamily = new EndpointRecord(IpAddress.Parse("fd00::5"), EndpointState.Ready);
+        await BreakAsync(DbService);
+        await RecordServiceAsync(DbService, otherFamily);
+        Clock.Pass(TimeSpan.FromMilliseconds(100));
+        await RecordServiceAsync(DbService, otherFamily, Ready(Flow.Target));
+
+        Assert.Contains("Service shop/db has no ready endpoint", await AskLaterAsync(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task The_repaired_selector_is_not_the_cause()
+    {
+        await BreakAsync(DbService with { Selector = "app=db,tier=backend" });
+        await RecordServiceAsync(DbService with { Selector = "app=db" });
+        Clock.Pass(TimeSpan.FromMilliseconds(100));
+        await RecordServiceAsync(DbService with { Selector = "app=db" }, Ready(Flow.Target));
+
+        Assert.Contains("no pod for its selector app=db,tier=backend.", await AskLaterAsync(), StringComparison.Ordinal);
+    }
+
+    private async Task BreakAsync(ServiceRecord service)
+    {
+        await RecordServiceAsync(DbService, Ready(Flow.Target));
+        PassMinutes(1);
+        await RecordServiceAsync(service);
+        PassMinutes(2);
+    }
+
+    private async Task<string> AskLaterAsync()
+    {
+        PassMinutes(1);
+        return (await AskAsync("deploy/web", "svc/db", "--verbose", "--no-confirm")).Stdout;
+    }
+}
