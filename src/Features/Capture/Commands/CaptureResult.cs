@@ -34,10 +34,7 @@ internal sealed record CaptureResult(string Id, string Subject, string? File, bo
         if (EndReason == CaptureEndReason.SizeLimit)
             yield return "The capture ended at its size limit. --max-size raises it.";
         if (Dropped > 0)
-        {
-            yield return "The capture did not keep up, but the traffic itself lost nothing. "
-                + $"Name both ends or a port{(HasPayload ? ", or leave out --payload" : "")}.";
-        }
+            yield return $"The capture did not keep up, but the traffic itself lost nothing. {(HasPayload ? "Leave out --payload" : "Select fewer packets")}.";
         foreach (var node in Missing)
             yield return $"The packets of {node.Node} are missing or incomplete: {node.Error}.";
         foreach (var warning in Warnings)

@@ -35,8 +35,13 @@ internal sealed class CapturePlanner(EvidenceSource source, CaptureQuery query)
             query.IncludesUnderlay || isOutside, query.Interfaces);
         var subject = client.Name + (server is null ? "" : $" and {server.Name}") + DescribeFilter();
         var (nodes, standby) = ChooseNodes(plan, isOutside, subject);
-        return new PlannedCapture(plan, subject, nodes, standby, [.. _notes]);
+        return new PlannedCapture(plan, subject, nodes, standby, [.. server is null ? [] : NameAddressesOf(server)], [.. _notes]);
     }
+
+    private static IEnumerable<IpAddress> NameAddressesOf(ResolvedEndpoint server) =>
+        server.Service is { } service ? service.Versions[^1].Service.Addresses.Select(frontend => frontend.Address)
+        : server.Domain is null ? []
+        : server.Instances.Where(end => end.Pod is null).SelectMany(end => end.Addresses);
 
     private async Task<ResolvedEndpoint> ResolveNamespaceAsync()
     {

@@ -18,9 +18,10 @@ internal sealed record CaptureQuery(string? Source, string? Target, string? Name
 /// <param name="Subject">The resolved names and the filters, for people.</param>
 /// <param name="Nodes">The nodes without which the capture is incomplete.</param>
 /// <param name="StandbyNodes">Those that have nothing to capture yet, but may get a new pod.</param>
+/// <param name="NameAddresses">The addresses of Services and DNS names. Unlike a pod's, a new one is only found by the next plan.</param>
 /// <param name="Notes">Caveats about the names, a sentence each.</param>
-internal sealed record PlannedCapture(
-    CapturePlan Plan, string Subject, ImmutableArray<NodeName> Nodes, ImmutableArray<NodeName> StandbyNodes, ImmutableArray<string> Notes);
+internal sealed record PlannedCapture(CapturePlan Plan, string Subject, ImmutableArray<NodeName> Nodes, ImmutableArray<NodeName> StandbyNodes,
+    ImmutableArray<IpAddress> NameAddresses, ImmutableArray<string> Notes);
 
 /// <summary>A line from the planner that runs in an agent's container: a plan, or why there is none.</summary>
 internal sealed record PlannerMessage(PlannedCapture? Planned = null, string? Error = null, int ExitCode = 0);

@@ -12,10 +12,10 @@ internal static class PlanFollower
     /// <summary>The first plan also finds a workload that has no pod at the moment, such as a CronJob.</summary>
     private static readonly TimeSpan s_firstRange = TimeSpan.FromHours(1), s_laterRange = TimeSpan.FromSeconds(30);
 
-    private static readonly TimeSpan s_minInterval = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan s_minInterval = TimeSpan.FromSeconds(2);
 
-    /// <summary>Planning takes at most about a fifth of the time, however large the cluster is.</summary>
-    private const int IdleFactor = 4;
+    /// <summary>Planning takes at most about a third of the time, however large the cluster is.</summary>
+    private const int IdleFactor = 2;
 
     /// <exception cref="CommandException">There is no first plan.</exception>
     public static async IAsyncEnumerable<PlannedCapture> FollowAsync(

@@ -17,6 +17,8 @@ internal sealed class CaptureRun(IClusterAccess access, CaptureRequest request, 
     /// <summary>How long the first node that is ready waits for the others.</summary>
     private static readonly TimeSpan s_startTimeout = TimeSpan.FromSeconds(5);
 
+    private static readonly TimeSpan s_retryDelay = TimeSpan.FromSeconds(3);
+
     /// <summary>How long the nodes get for their last packets. An interrupted command is killed after 10 s.</summary>
     private static readonly TimeSpan s_stopTimeout = TimeSpan.FromSeconds(15), s_interruptedStopTimeout = TimeSpan.FromSeconds(5);
 
@@ -63,6 +65,8 @@ internal sealed class CaptureRun(IClusterAccess access, CaptureRequest request, 
                     Apply(newer, connected.Token);
                 if (_hasNewAddresses)
                     SendPlan();
+                foreach (var node in _nodes.Values.Where(IsDueForRetry))
+                    Connect(node, connected.Token);
                 AnnounceStart();
             }
             await StopAsync(stop);
@@ -82,11 +86,15 @@ internal sealed class CaptureRun(IClusterAccess access, CaptureRequest request, 
         : null);
 
     /// <summary>Standby nodes alone are worth waiting for only if no needed node has failed from the start.</summary>
-    private bool HasNoNodeLeft() => _nodes.Count > 0 && (_nodes.Values.All(node => node.HasEnded)
+    private bool HasNoNodeLeft() => _nodes.Count > 0 && !_nodes.Values.Any(node => node.WasLost) && (_nodes.Values.All(node => node.HasEnded)
         || (_nodes.Values.Where(node => node.IsNeeded).ToList() is [_, ..] needed && needed.TrueForAll(node => node is { HasEnded: true, HasStarted: false })));
 
     private void Apply(PlannedCapture planned, CancellationToken connected)
     {
+        if (_began is not null && planned.NameAddresses.Except(_targetAddresses).Any())
+            Warn("the destination got a new address, and the packets of its first few seconds may be missing");
+        // Clients may go on using an address that the name no longer has.
+        _targetAddresses.UnionWith(planned.NameAddresses);
         _planned = planned;
         SendPlan();
         foreach (var name in planned.Nodes.Concat(planned.StandbyNodes).Where(name => !_nodes.ContainsKey(name)))
@@ -96,13 +104,21 @@ internal sealed class CaptureRun(IClusterAccess access, CaptureRequest request, 
                 Warn($"node {name} is not captured: a capture runs on at most {CaptureLimits.MaxNodes} nodes");
                 continue;
             }
-            var capture = new NodeCapture(name, access, time);
-            _nodes[name] = new NodeProgress(capture);
-            capture.Send(new ClientMessage(request, CurrentPlan()));
-            _connections.Add(Task.Run(() => capture.RunAsync(_reports.Writer, connected), connected));
+            Connect(_nodes[name] = new NodeProgress(name), connected);
         }
         foreach (var node in planned.Nodes.Select(_nodes.GetValueOrDefault).OfType<NodeProgress>())
             MarkNeeded(node);
+    }
+
+    private bool IsDueForRetry(NodeProgress node) => node is { WasLost: true, HasEnded: true } && time.GetElapsedTime(node.EndedAt) >= s_retryDelay;
+
+    private void Connect(NodeProgress node, CancellationToken connected)
+    {
+        var capture = new NodeCapture(node.Name, access, time);
+        (node.Capture, node.HasStarted, node.HasEnded) = (capture, false, false);
+        capture.Send(new ClientMessage(request, CurrentPlan()));
+        _connections.RemoveAll(connection => connection.IsCompleted);
+        _connections.Add(Task.Run(() => capture.RunAsync(_reports.Writer, connected), connected));
     }
 
     /// <summary>The agents report a new pod's addresses seconds before the planner finds them.</summary>
@@ -157,14 +173,18 @@ internal sealed class CaptureRun(IClusterAccess access, CaptureRequest request, 
             Warn($"node {name}: {warning}");
         if (message.IsStarted)
             (node.HasStarted, _firstStarted) = (true, _firstStarted ?? time.GetTimestamp());
-        if (message.Ended is not null)
-            End(node, message.Error);
+        if (message.IsStarted && node is { WasLost: true, IsNeeded: true })
+            notify($"node {name} is captured again");
+        if (message.Ended is not { } reason)
+            return;
+        End(node, message.Error);
+        node.WasLost |= reason == CaptureEndReason.Disconnected && node.HasStarted;
     }
 
     private void AddInterface(NodeProgress node, CapturedInterface opened)
     {
         MarkNeeded(node);
-        var name = file.AddInterface(node.Capture.Node, opened);
+        var name = file.AddInterface(node.Name, opened);
         _sourceAddresses.UnionWith(opened.IsSource ? opened.Addresses : []);
         _targetAddresses.UnionWith(opened.IsTarget ? opened.Addresses : []);
         _hasNewAddresses = true;
@@ -175,15 +195,16 @@ internal sealed class CaptureRun(IClusterAccess access, CaptureRequest request, 
     private void MarkNeeded(NodeProgress node)
     {
         if (node is { IsNeeded: false, Error: { } error })
-            notify($"node {node.Capture.Node} is not captured: {error}");
+            notify($"node {node.Name} is not captured: {error}");
         node.IsNeeded = true;
     }
 
     private void End(NodeProgress node, string? error)
     {
-        (node.HasEnded, node.Error) = (true, error);
-        if (node.IsNeeded && error is not null)
-            notify($"node {node.Capture.Node} is {(node.HasStarted ? "no longer" : "not")} captured: {error}");
+        (node.HasEnded, node.EndedAt, node.Error) = (true, time.GetTimestamp(), node.Error ?? error);
+        // The attempts to get a lost node back fail silently.
+        if (node.IsNeeded && error is not null && (node.HasStarted || !node.WasLost))
+            notify($"node {node.Name} is {(node.HasStarted ? "no longer" : "not")} captured: {error}");
     }
 
     private void Warn(string warning)
@@ -219,9 +240,12 @@ internal sealed class CaptureRun(IClusterAccess access, CaptureRequest request, 
             End(node, node.HasStarted ? "its last packets and counts did not arrive in time" : "its agent did not answer in time");
     }
 
-    private sealed class NodeProgress(NodeCapture capture)
+    private sealed class NodeProgress(NodeName name)
     {
-        public NodeCapture Capture => capture;
+        public NodeName Name => name;
+
+        /// <summary>The newest connection.</summary>
+        public NodeCapture Capture { get; set; } = null!;
 
         /// <summary>False for a standby node that has had nothing to capture.</summary>
         public bool IsNeeded { get; set; }
@@ -230,6 +254,12 @@ internal sealed class CaptureRun(IClusterAccess access, CaptureRequest request, 
 
         public bool HasEnded { get; set; }
 
+        public long EndedAt { get; set; }
+
+        /// <summary>Whether a running capture has lost its connection, as when the agent restarts. The node is then connected again.</summary>
+        public bool WasLost { get; set; }
+
+        /// <summary>The first reason why packets are missing.</summary>
         public string? Error { get; set; }
     }
 }

@@ -165,6 +165,24 @@ public sealed class CaptureTests(IncidentLab lab)
         Assert.NotEmpty(Tshark.Read(capture.File, Syn, Interface));
     });
 
+    [SkippableFact]
+    public Task A_restarted_agent_joins_again_and_a_Services_new_address_is_followed() => PlayAsync(0, isV6: false, async scene =>
+    {
+        using var capture = await RunningCapture.StartAsync(lab.Nodes, $"deploy/web svc/db -n {scene.Ns}");
+        await scene.Far.CrashAndRestartAsync();
+        await capture.WaitForMessageAsync($"node {scene.Far.Lab.Name} is captured again");
+        var address = await scene.PutLoadBalancerAsync();
+        await capture.WaitForMessageAsync("the destination got a new address");
+        await DomainLab.UntilAsync(
+            async () => await Scene.ReachesAsync(scene.Client.Namespace, address, Scene.Port) && await scene.TryAsync()
+                && Tshark.Read(capture.File, $"ip.dst == {address}", Interface).Length > 0,
+            "the file has a packet to the new address");
+        var summary = await capture.StopAsync(exitCode: 3);
+
+        Assert.Equal(scene.Far.Lab.Name, (string)Assert.Single(summary["missing"]!.AsArray())!["node"]!);
+        Assert.Contains($"{scene.Ns}/db-0", Tshark.Read(capture.File, Syn, Interface).Select(syn => syn[0]));
+    });
+
     private static string IdOf(JsonNode summary) => (string)summary["id"]!;
 
     private static string[] PacketSocketsOf(Pod pod) => pod.Namespace.Run("cat", "/proc/net/packet").Split('\n', StringSplitOptions.RemoveEmptyEntries)[1..];
