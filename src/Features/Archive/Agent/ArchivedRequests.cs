@@ -54,15 +54,22 @@ internal sealed class ArchivedRequests(ServerConnection server, TimeProvider tim
         }
     }
 
+    /// <exception cref="JournalException">The node's flow records are missing or damaged.</exception>
+    internal static NodeRequests ReadRestored(RestoredNode restored, RequestQuery query, DateTimeOffset now, CancellationToken cancellationToken)
+    {
+        var requests = RequestReader.Read(TrafficFile.PathForJournal(restored.Journal), restored.Node, query, now, _ => false, dns: null, cancellationToken);
+        // Only the query's period is restored, so a late first record may just mean that the node was idle. The segments show when its history begins.
+        var archivedSince = restored.Periods[0].From;
+        return requests with { Since = archivedSince > query.Since ? archivedSince : query.Since, Fault = restored.Gaps.FirstOrDefault() };
+    }
+
     /// <returns>None if the archive has no readable flow records of the node.</returns>
     private async Task<NodeRequests[]> ReadNodeAsync(RangeRestore restore, NodeName node, RequestQuery query, CancellationToken cancellationToken)
     {
         var folder = Directory.CreateTempSubdirectory("fabric-archive-");
         try
         {
-            var (restored, now) = (await restore.RestoreAsync(node, folder.FullName, cancellationToken), time.GetUtcNow());
-            var result = RequestReader.Read(TrafficFile.PathForJournal(restored.Journal), node, query, now, _ => false, dns: null, cancellationToken);
-            return [result with { Since = query.Since, Fault = restored.Gaps.FirstOrDefault() }];
+            return [ReadRestored(await restore.RestoreAsync(node, folder.FullName, cancellationToken), query, time.GetUtcNow(), cancellationToken)];
         }
         catch (Exception e) when (e is HistoryException or JournalException)
         {
