@@ -37,9 +37,7 @@ internal sealed record Attempt(NodeName Node, TrafficFlow Flow, TrafficOutcome? 
         attempts.GroupBy(a => (a.Node, a.Flow, a.Outcome, a.SampleId), a => a.Count).Sum(counts => counts.Max());
 
     public static IEnumerable<Attempt> Extract(IEnumerable<KeyValuePair<NodeName, NodeAttempts>> nodes, EvidenceQuery range) =>
-        from node in nodes
-        from flow in node.Value.Flows
-        from sample in SamplesOf(node.Key, flow.Flow, flow.Buckets).Concat(SamplesOf(node.Key, flow.Flow, flow.SocketFailures ?? []))
+        from sample in ProxyRefusals.Without([.. SamplesOf(nodes)])
         // A short range may lie between two samples of one ongoing failure. Move the later sample into the range, so that the failure is seen.
         let attempt = !sample.IsSuccess && sample.PreviousTime < range.Since && sample.Time > range.Until ? sample with { Time = range.Until.Value } : sample
         where attempt.Time >= range.Since && !(attempt.Time > range.Until) && Enum.IsDefined(attempt.Protocol)
@@ -53,6 +51,13 @@ internal sealed record Attempt(NodeName Node, TrafficFlow Flow, TrafficOutcome? 
         where bucket.Last >= range.Since && !(bucket.First > range.Until)
         let time = bucket.Last > range.Until ? range.Until!.Value : bucket.Last
         select new Attempt(node.Key, flow.Flow, TrafficOutcome.Established, time, 0) { Tcp = bucket };
+
+    private static IEnumerable<Attempt> SamplesOf(IEnumerable<KeyValuePair<NodeName, NodeAttempts>> nodes) =>
+        from node in nodes
+        from flow in node.Value.Flows
+        from sample in SamplesOf(node.Key, flow.Flow, flow.Buckets).Concat(SamplesOf(node.Key, flow.Flow, flow.SocketFailures ?? []))
+        orderby sample.Time
+        select sample;
 
     /// <summary>Yields up to two samples per minute. Only the first and last attempts have timestamps, so each represents half of the count.</summary>
     private static IEnumerable<Attempt> SamplesOf(NodeName node, TrafficFlow flow, IEnumerable<AttemptBucket> buckets)

@@ -57,7 +57,21 @@ internal sealed class FailurePeriods(ClientRoute route, DateTimeOffset endTime)
         // A proxy follows new endpoints with a delay, which must not count as an outage until the client tries again.
         var isProxyDelay = leg is null && route.Legs.Exists(other => (failures[0].Time - other.Period.From).Duration() < Attempt.Tolerance
             && (last.Time - other.Period.From).Duration() < Attempt.Tolerance);
-        return new Period(start, isOver || isProxyDelay && next is null ? last.Time : end);
+        return new Period(start, isOver || next is null && (isProxyDelay || IsIsolated(leg, failures)) ? last.Time : end);
+    }
+
+    /// <summary>Whether a single connection was reset or closed, and a later one was not. Its reply may be unrecorded, or dated before the failure.</summary>
+    private bool IsIsolated(Leg? leg, List<Attempt> failures)
+    {
+        var failure = failures[^1];
+        if (failure.Outcome is not (TrafficOutcome.Reset or TrafficOutcome.Closed) || Attempt.CountDistinct(failures) > 1)
+            return false;
+        // A newer connection may still fail in the same way.
+        var handshakes = AttemptsOf(leg)
+            .Where(a => a.IsSuccess && failure.Time - a.Time < Attempt.Tolerance && endTime - a.Time > 2 * Attempt.Tolerance).ToList();
+        // Polling can date the failed connection's own handshake after its failure, so a single handshake of that moment proves nothing.
+        return handshakes.Exists(a => a.Time - failure.Time > Attempt.Tolerance)
+            || handshakes.FindAll(a => a.Count > 0) is [_, .., var latest] && latest.Time >= failure.Time;
     }
 
     private bool IsIntermittent(Leg? leg, List<Attempt> failures) => IsInterleaved(failures, SuccessesOf(leg, failures[0]));

@@ -48,6 +48,7 @@ internal static class Investigation
             await InheritedDenials.RefineAsync(source, plan);
         foreach (var plan in plans)
         {
+            TargetPortFindings.Extend(plan);
             DnsPolicyFindings.AddTo(plan, pods);
             OtherDestinationFindings.AddTo(plan, errors, source.EndTime);
         }

@@ -46,6 +46,30 @@ public sealed class SocketIncidentTests : WorkloadIncidentTestBase
         Assert.StartsWith("works, mtu ", await DiagnoseAsync(), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(1, 1, false)]
+    [InlineData(1, 30, false)]
+    [InlineData(1, null, true)]
+    [InlineData(2, 30, true)]
+    public async Task A_single_reset_ends_with_a_later_connection_that_does_not_fail(int resets, int? secondsToNext, bool isOngoing)
+    {
+        PassMinutes(1);
+        Record(TrafficOutcome.Reset, resets, Flow);
+        // The reset connections' own handshakes are read later.
+        Clock.Pass(TimeSpan.FromSeconds(1));
+        Record(TrafficOutcome.Established, resets, Flow);
+        if (secondsToNext is { } seconds)
+        {
+            Clock.Pass(TimeSpan.FromSeconds(seconds));
+            Record(TrafficOutcome.Established, 1, Flow);
+        }
+        PassMinutes(1);
+        Write(NodeA, []);
+
+        Assert.EndsWith($", reset 02:01-{(isOngoing ? "" : "02:01")} {resets}", await DiagnoseAsync(), StringComparison.Ordinal);
+        Assert.Equal(isOngoing ? 1 : 0, (await AskAsync()).ExitCode);
+    }
+
     [Fact]
     public async Task Failures_that_come_and_go_end_only_when_the_next_one_is_overdue()
     {
