@@ -8,6 +8,9 @@ namespace Fabric.Services;
 /// <summary>Resolves Services to their endpoints for <c>fabric trace</c>, <c>fabric why</c> and dry runs.</summary>
 internal sealed class ServiceTrace : ITraceStep, IDryRunSource
 {
+    private const string KubeProxyWarning =
+        "The trace ends at kube-proxy, so the endpoints' policies are not checked. Trace to one of the Service's pods, or ask fabric why.";
+
     public Destination Resolve(Destination destination, ImmutableArray<PastNode> nodes, PacketQuery query) =>
         TracedService.Find(nodes, query, destination) is not { } service ? destination : destination with
         {
@@ -15,7 +18,10 @@ internal sealed class ServiceTrace : ITraceStep, IDryRunSource
             Endpoints = service.Endpoints.Select(endpoint => service.QueryToEndpoint(endpoint, query)),
         };
 
-    public TraceResult AddTo(TraceResult result, Exchange exchange) => result with { Service = exchange.Service?.ToString() };
+    public TraceResult AddTo(TraceResult result, Exchange exchange) => result with
+    {
+        Service = exchange.Service?.ToString(), Warnings = IsLeftToKubeProxy(exchange) ? result.Warnings.Add(KubeProxyWarning) : result.Warnings,
+    };
 
     public CauseChain? CauseOf(VerdictFlip flip) => flip.Event.Event is ServicesChanged change ? ServiceCauses.Of(flip, change) : null;
 
@@ -35,6 +41,9 @@ internal sealed class ServiceTrace : ITraceStep, IDryRunSource
                from address in frontend.Addresses.Where(a => a.Address.IsV6 == client.IsV6).Take(1)
                select PacketQuery.Between(client, address.Address, (PacketProtocol)frontend.Protocol, frontend.Port);
     }
+
+    private static bool IsLeftToKubeProxy(Exchange exchange) => exchange is { Service: null, Ends: { } ends, Packet.Outcome: PacketOutcome.ToHost host }
+        && host.Node.State.ProxyScope == ServiceScope.Off && host.Node.Bridge?.ServiceCidrs?.Any(cidr => cidr.Contains(ends.Connection.Target)) == true;
 }
 
 public static class ServiceProperties

@@ -199,7 +199,9 @@ public sealed class PolicyIncidentTests(IncidentLab lab, ITestOutputHelper outpu
         (string Line, string Expected)[] questions =
         [
             ($"trace deploy/web svc/db -n {ns}", $"{ns}/{Scene.FirstClient} → {scene.ClusterIp}, tcp port {Scene.Port}"),
-            ($"explain drop deploy/web svc/db -n {ns}", $"✗ dropped on {scene.Far.Lab.Name}: no rule of NetworkPolicy {ns}/lock allows it"),
+            ($"explain drop deploy/web svc/db -n {ns}", scene.Near == scene.Lab.First
+                ? $"✗ dropped on {scene.Far.Lab.Name}: no rule of NetworkPolicy {ns}/lock allows it"
+                : "! The trace ends at kube-proxy"),
             ($"explain drop {ns}/web db-0:{Scene.TargetPort}", $"NetworkPolicy {ns}/lock"),
             ($"observe sts/db -A --since 10m --address {scene.AddressOf("db-0")}", server),
             ($"events sts/db -n {ns} -n 100", server),
