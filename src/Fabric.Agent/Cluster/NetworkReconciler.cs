@@ -19,7 +19,8 @@ namespace Fabric.Agent.Cluster;
 /// releases any blocks that the cluster still assigns to this node.
 /// </remarks>
 public sealed class NetworkReconciler(
-    NodeParameters node, NodeProjection projection, IEntityHost host, LocalBlocks blocks, WorkQueues queues, ILogger<NetworkReconciler> log)
+    NodeParameters node, NodeProjection projection, MembershipStatus membership, IEntityHost host, LocalBlocks blocks, WorkQueues queues,
+    ILogger<NetworkReconciler> log)
 {
     /// <summary>How long the node stays in a network after its last pod is gone, so that a replacement pod needs no new join.</summary>
     public static TimeSpan LeaveAfter => LocalBlocks.IdleTime;
@@ -183,7 +184,7 @@ public sealed class NetworkReconciler(
         foreach (var gone in _idleSince.Keys.Where(n => !projection.State.Networks.ContainsKey(n)).ToList())
             _idleSince.Remove(gone);
         // The cluster would reclaim any blocks that a removed node took. Continue once this node is a member again.
-        if (projection.State.Removal is not null)
+        if (membership.RemovalReason is not null)
             return;
         foreach (var network in _follower?.State?.Networks.Values ?? [])
             await _locks.RunAsync(network.Name, () => SyncWithClusterAsync(network, cancellationToken));

@@ -14,7 +14,8 @@ namespace Fabric.IpPools.Agent;
 /// <summary>Reconciles this node's blocks (CIDRs taken from PodIPPools) and PodIPClaims with the needs of its pods. Lives on the event loop.</summary>
 internal sealed class PoolReconciler(
     LocalPools local, PoolBlockManager blockManager, ClaimBinder claims, AllocationFollower cluster, RouteRecorder routes, PoolWatch poolWatch,
-    LocalBlocks blocks, NodeProjection projection, NodeParameters node, KubernetesLink kubernetes, WorkQueues queues, ILogger<PoolReconciler> log) : IAgentPart
+    LocalBlocks blocks, NodeProjection projection, MembershipStatus membership, NodeParameters node, KubernetesLink kubernetes, WorkQueues queues,
+    ILogger<PoolReconciler> log) : IAgentPart
 {
     public const string AddressLost = "FabricAddressLost";
 
@@ -57,7 +58,7 @@ internal sealed class PoolReconciler(
     /// <summary>Unbinds the claims of the pods that a node's shutdown has stopped. Their successors would otherwise wait for the node's return.</summary>
     public async Task PrepareStopAsync(CancellationToken cancellationToken)
     {
-        if (projection.State.Removal is null && await claims.ReconcileAsync(BoundClaims(), isStopping: true, cancellationToken) is { } failure)
+        if (membership.RemovalReason is null && await claims.ReconcileAsync(BoundClaims(), isStopping: true, cancellationToken) is { } failure)
             log.LogWarning("claims of stopped pods stay bound until this agent starts again: {Reason}", StoreRequest.FailureOf(failure));
     }
 
@@ -80,7 +81,7 @@ internal sealed class PoolReconciler(
     private async ValueTask<WorkResult> ReconcileAsync(CancellationToken cancellationToken)
     {
         // The leader would release any block or claim that a removed node allocated.
-        if (projection.State.Removal is not null)
+        if (membership.RemovalReason is not null)
             return WorkResult.Done;
         string? fault = null;
         foreach (var step in Steps(cancellationToken))
@@ -112,7 +113,7 @@ internal sealed class PoolReconciler(
 
     private bool ExpectsPods(IpPool pool, bool isV6)
     {
-        if (poolWatch.Find(pool.Name) is not { IsDeleting: false } || projection.State.IsDrained)
+        if (poolWatch.Find(pool.Name) is not { IsDeleting: false } || membership.IsDrained)
             return false;
         return !blocks.StateOf(LocalPools.IdOf(pool.Name, isV6)).Allocator.Allocations.IsEmpty
             || pool.Selection is { Overflow: true, AutoAssign: true }
