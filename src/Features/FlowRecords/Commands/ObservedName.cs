@@ -23,7 +23,10 @@ internal sealed record ObservedName(TrafficFilter Filter, Func<TrafficFlow, bool
         if (name.Kind == EndpointKind.Service || name.Kind == EndpointKind.Any && filter.Service is null)
             yield return others with { Filter = filter with { Service = key } };
         if (name.PossibleKinds == NameKinds.Workload)
-            yield return new ObservedName(ForWorkload(filter, name, key), flow => IsIn(name, flow.Source) || IsIn(name, flow.Target));
+        {
+            foreach (var candidates in ForWorkload(filter, name, key))
+                yield return new ObservedName(candidates, flow => IsIn(name, flow.Source) || IsIn(name, flow.Target));
+        }
         if (name.Kind != EndpointKind.Domain)
             yield break;
         yield return others with { Filter = filter with { Domain = name.Name } };
@@ -49,11 +52,15 @@ internal sealed record ObservedName(TrafficFilter Filter, Func<TrafficFlow, bool
     private static TrafficFilter ForObject(TrafficFilter filter, string key, bool isService) =>
         isService ? filter with { Service = key } : filter with { Pod = key };
 
-    /// <summary>A record names the Deployment of a ReplicaSet's pod, and the CronJob of a Job's.</summary>
-    private static TrafficFilter ForWorkload(TrafficFilter filter, EndpointName name, string key) =>
-        name.Kind is not (EndpointKind.ReplicaSet or EndpointKind.Job) ? filter with { Pod = key }
-        : name.Namespace == EndpointName.AnyNamespace ? filter
-        : filter with { Namespace = name.Namespace };
+    /// <summary>The filters that may hold a workload's records, the narrowest first.</summary>
+    private static IEnumerable<TrafficFilter> ForWorkload(TrafficFilter filter, EndpointName name, string key)
+    {
+        // A record names the Deployment of a ReplicaSet's pod, and the CronJob of a Job's.
+        if (name.Kind is not (EndpointKind.ReplicaSet or EndpointKind.Job))
+            yield return filter with { Pod = key };
+        // A record names no workload if the pod's labels were unknown.
+        yield return name.Namespace == EndpointName.AnyNamespace ? filter : filter with { Namespace = name.Namespace };
+    }
 
     /// <summary>A team (a namespace-scoped user) sees another namespace's pods only under their workload's name.</summary>
     private static bool IsIn(EndpointName workload, TrafficEnd end) =>

@@ -33,6 +33,18 @@ public sealed class SharedNameTests : WorkloadIncidentTestBase
         Assert.True(run.Stdout.Contains(expected, StringComparison.Ordinal), $"{run}");
     }
 
+    [Theory]
+    [InlineData("observe sts/db -A")]
+    [InlineData("observe sts/db -n shop")]
+    public async Task A_workload_is_found_by_its_pod_names_in_records_that_name_no_workload(string line)
+    {
+        Record(TrafficOutcome.Unanswered, 1, Flow with { Target = Flow.Target with { Workload = Flow.Target.Pod } });
+
+        var run = await RunAsync(line);
+
+        Assert.True(run.Stdout.Contains("shop/db-0", StringComparison.Ordinal), $"{run}");
+    }
+
     [Fact]
     public async Task A_pod_in_a_namespace_that_is_named_like_a_kind_comes_first()
     {
