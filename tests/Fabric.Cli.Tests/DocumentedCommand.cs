@@ -15,6 +15,7 @@ internal sealed partial record DocumentedCommand(string Place, string Text, stri
         ["ADDRESS"] = "10.244.1.3", ["CIDR"] = "10.9.0.0/16", ["DIR"] = "/nonexistent", ["DST"] = "default/db-0", ["EVENT"] = "attachment-ready",
         ["FILE"] = "/nonexistent/journal.db", ["ID"] = "3f0c2c1e5a77", ["KIND"] = "port", ["N"] = "5432", ["NAME"] = "node-b", ["NAMESPACE/NAME"] = "default/web-0",
         ["NODE"] = "node-b", ["OLD-UID"] = "3e4f", ["POD"] = "default/web-0", ["policy.yaml"] = Path.Combine(AppContext.BaseDirectory, "policy.yaml"), ["SRC"] = "default/web-0",
+        ["DST:PORT"] = "default/db-0:5432",
     }.ToFrozenDictionary();
 
     /// <summary>All commands in a Markdown document. One that stands there as <c>a|b</c> gives two.</summary>
@@ -47,7 +48,7 @@ internal sealed partial record DocumentedCommand(string Place, string Text, stri
             var arguments = words.Select((word, i) => i == choice ? chosen : Meant(word)).TakeWhile(word => word != "…").ToArray();
             var isWhole = !words.Contains("…") && !words.Contains("--end") && !arguments.All(word => Name().IsMatch(word));
             // Files other than the test's own do not exist here.
-            isWhole &= !words.Contains("--journal") && !words.Contains("--base") && !words.Contains("policies/");
+            isWhole &= !words.Contains("--journal") && !words.Contains("--base") && !words.Contains("policies/") && !words.Contains("egress.yaml");
             if (text.Contains("kubectl fabric", StringComparison.Ordinal))
                 arguments = Kubectl.FromArgs(arguments).Others;
             yield return new DocumentedCommand(place, text, arguments, isWhole);
