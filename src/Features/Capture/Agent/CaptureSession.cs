@@ -21,6 +21,9 @@ internal sealed class CaptureSession(CaptureChannel channel, ICapturingNode node
     /// <summary>The command's clock starts when the other nodes are ready too, and the last packets need time to reach it.</summary>
     private static readonly TimeSpan s_grace = TimeSpan.FromSeconds(10);
 
+    /// <summary>The command waits for the last message meanwhile, and must not give up first.</summary>
+    private static readonly TimeSpan s_journalTimeout = TimeSpan.FromSeconds(3);
+
     private volatile CapturePlan? _plan;
     private volatile bool _isStopRequested;
     private long _sentBytes;
@@ -82,7 +85,9 @@ internal sealed class CaptureSession(CaptureChannel channel, ICapturingNode node
         AgentMessage last;
         try
         {
-            last = new AgentMessage(Ended: await CaptureAsync(taps, timeLimit, request.MaxBytes, running.Token));
+            var capturing = Task.Factory.StartNew(
+                () => Capture(taps, timeLimit, request.MaxBytes, running.Token), running.Token, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+            last = new AgentMessage(Ended: await capturing);
         }
         catch (Exception e) when (e is IOException or OperationCanceledException)
         {
@@ -98,15 +103,30 @@ internal sealed class CaptureSession(CaptureChannel channel, ICapturingNode node
         }
         var ended = new CaptureEnded(request.Id, last.Ended!.Value, [.. taps.Pods.Take(CaptureLimits.MaxInterfacesPerNode)], taps.Packets, taps.Dropped);
         log.LogInformation("{Capture}", ended.Summarize());
-        if (await node.JournalAsync(ended).WaitAsync(s_grace, time, CancellationToken.None) is { } fault)
+        if (await JournalEndAsync(ended) is { } fault)
             log.LogWarning("the end of capture {Id} can't be journalled: {Reason}", request.Id, fault);
         return last;
     }
 
-    private async Task<CaptureEndReason> CaptureAsync(TapSet taps, TimeSpan timeLimit, long maxBytes, CancellationToken cancellationToken)
+    /// <returns>Null on success; otherwise why the event may be missing.</returns>
+    private async Task<string?> JournalEndAsync(CaptureEnded ended)
+    {
+        using var overdue = new CancellationTokenSource(s_journalTimeout, time);
+        try
+        {
+            return await node.JournalAsync(ended).WaitAsync(overdue.Token);
+        }
+        catch (OperationCanceledException)
+        {
+            return $"the journal did not answer within {s_journalTimeout.TotalSeconds} s";
+        }
+    }
+
+    /// <summary>Blocks its thread, which must not be the thread pool's: on a small node, a few captures would take all of those.</summary>
+    private CaptureEndReason Capture(TapSet taps, TimeSpan timeLimit, long maxBytes, CancellationToken cancellationToken)
     {
         var selection = Select();
-        taps.Update(await selection.Taps.WaitAsync(cancellationToken), filtersChanged: false);
+        taps.Update(selection.Taps.WaitAsync(cancellationToken).GetAwaiter().GetResult(), filtersChanged: false);
         taps.Outbox.Enqueue((new AgentMessage(IsStarted: true), null));
         var (began, flushed, appliedPlan, isApplied) = (time.GetTimestamp(), time.GetTimestamp(), selection.Plan, true);
         while (!_isStopRequested && _sentBytes < maxBytes && time.GetElapsedTime(began) < timeLimit)
@@ -117,10 +137,10 @@ internal sealed class CaptureSession(CaptureChannel channel, ICapturingNode node
                 (selection, isApplied) = (Select(), false);
             if (!isApplied && selection.Taps.IsCompleted)
             {
-                taps.Update(await selection.Taps, !ReferenceEquals(selection.Plan, appliedPlan));
+                taps.Update(selection.Taps.GetAwaiter().GetResult(), !ReferenceEquals(selection.Plan, appliedPlan));
                 (appliedPlan, isApplied) = (selection.Plan, true);
             }
-            await SendAsync(taps, cancellationToken);
+            Send(taps, cancellationToken);
             taps.Read(s_pollTimeout);
             if (time.GetElapsedTime(flushed) >= s_flushInterval)
             {
@@ -129,9 +149,10 @@ internal sealed class CaptureSession(CaptureChannel channel, ICapturingNode node
             }
         }
         var reason = _isStopRequested ? CaptureEndReason.Stopped : _sentBytes >= maxBytes ? CaptureEndReason.SizeLimit : CaptureEndReason.TimeLimit;
+        taps.Update([], filtersChanged: false);
         do
-            await SendAsync(taps, cancellationToken);
-        while (taps.CloseNext());
+            Send(taps, cancellationToken);
+        while (taps.ReadStopped());
         return reason;
     }
 
@@ -144,14 +165,15 @@ internal sealed class CaptureSession(CaptureChannel channel, ICapturingNode node
     private bool IsStale(Selection selection) => !ReferenceEquals(selection.Plan, _plan) || !ReferenceEquals(selection.PodsVersion, node.PodsVersion)
         || time.GetElapsedTime(selection.Timestamp) >= s_selectInterval;
 
-    private async Task SendAsync(TapSet taps, CancellationToken cancellationToken)
+    private void Send(TapSet taps, CancellationToken cancellationToken)
     {
         while (taps.Outbox.TryDequeue(out var next))
         {
             _sentBytes += next.Packets?.Length ?? 0;
-            await (next.Message is { } message
+            var sending = next.Message is { } message
                 ? channel.WriteAsync(message, CaptureMessageJson.Default.AgentMessage, cancellationToken)
-                : channel.WritePacketsAsync(next.Packets, cancellationToken));
+                : channel.WritePacketsAsync(next.Packets, cancellationToken);
+            sending.GetAwaiter().GetResult();
         }
     }
 

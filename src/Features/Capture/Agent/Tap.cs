@@ -44,6 +44,9 @@ internal sealed class Tap : IDisposable
         Socket.SetFilter(CompileFilter());
     }
 
+    /// <summary>Lets the kernel queue no more frames, so that reading comes to an end under a flood too.</summary>
+    public void Stop() => Socket.SetFilter(KernelFilter.RejectAll);
+
     /// <summary>Takes one frame from the kernel, and appends it to the batch if the filter selects it.</summary>
     /// <returns>Whether it was selected; null if there is no frame.</returns>
     public bool? Read(byte[] buffer, IBufferWriter<byte> batch)

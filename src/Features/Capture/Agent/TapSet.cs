@@ -17,10 +17,8 @@ internal sealed class TapSet(bool hasPayload) : IDisposable
     /// <summary>After this many frames, the next interface has its turn.</summary>
     private const int FramesPerTurn = 256;
 
-    /// <summary>More than a socket's queue holds. Under a flood, the queue never becomes empty.</summary>
-    private const int MaxQueuedFrames = 8192;
-
     private readonly Dictionary<TapKey, Tap> _open = [];
+    private readonly Queue<Tap> _stopped = [];
     private readonly HashSet<TapKey> _refused = [];
     private readonly Dictionary<int, long> _dropped = [];
     private readonly byte[] _frame = new byte[Tap.BufferBytes];
@@ -44,7 +42,7 @@ internal sealed class TapSet(bool hasPayload) : IDisposable
         var wanted = selected.DistinctBy(tap => tap.Key).ToDictionary(tap => tap.Key);
         _refused.IntersectWith(wanted.Keys);
         foreach (var key in _open.Keys.Except(wanted.Keys).ToList())
-            Close(key);
+            Stop(key);
         foreach (var (key, tap) in wanted)
         {
             if (_open.TryGetValue(key, out var open))
@@ -63,6 +61,8 @@ internal sealed class TapSet(bool hasPayload) : IDisposable
     /// <summary>Waits for packets, and reads some of each interface that has any. It blocks the thread.</summary>
     public void Read(TimeSpan timeout)
     {
+        if (ReadStopped())
+            return;
         Tap[] taps = [.. _open.Values];
         var ready = PacketSocket.Wait([.. taps.Select(tap => tap.Socket)], timeout);
         // The first interface changes, because reading pauses once a batch is full.
@@ -82,21 +82,30 @@ internal sealed class TapSet(bool hasPayload) : IDisposable
         ReportDrops(_open.Values);
     }
 
-    /// <summary>Closes one interface, after reading what the kernel has queued for it.</summary>
-    /// <returns>False if none was open.</returns>
-    public bool CloseNext()
+    /// <summary>Reads at most one batch of what the kernel had queued for an interface that is no longer wanted, and closes it after the last frame.</summary>
+    /// <returns>False if all such interfaces were closed already.</returns>
+    public bool ReadStopped()
     {
-        if (_open.Keys.FirstOrDefault() is not { } key)
+        if (!_stopped.TryPeek(out var tap))
             return false;
-        Close(key);
+        while (Outbox.Count == 0)
+        {
+            if (ReadFrame(tap))
+                continue;
+            FlushBatch();
+            ReportDrops([tap]);
+            _stopped.Dequeue().Dispose();
+            break;
+        }
         return true;
     }
 
     public void Dispose()
     {
-        foreach (var tap in _open.Values)
+        foreach (var tap in _open.Values.Concat(_stopped))
             tap.Dispose();
         _open.Clear();
+        _stopped.Clear();
     }
 
     /// <returns>Null on success; otherwise the reason.</returns>
@@ -127,15 +136,12 @@ internal sealed class TapSet(bool hasPayload) : IDisposable
         }
     }
 
-    private void Close(TapKey key)
+    private void Stop(TapKey key)
     {
-        using var tap = _open[key];
+        var tap = _open[key];
+        tap.Stop();
         _open.Remove(key);
-        for (var frames = 0; frames < MaxQueuedFrames && ReadFrame(tap); frames++)
-        {
-        }
-        FlushBatch();
-        ReportDrops([tap]);
+        _stopped.Enqueue(tap);
     }
 
     /// <returns>False if the interface has no frame.</returns>

@@ -22,7 +22,9 @@ public sealed class CaptureSessionTests : IDisposable, ICapturingNode
     private readonly NetworkStream _connection;
     private readonly CaptureChannel _channel;
     private readonly Task _session;
+    private readonly TaskCompletionSource _endIsJournalled = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private string? _journalFault;
+    private bool _journalHangs, _hasUsedThreadPool;
 
     public CaptureSessionTests()
     {
@@ -47,6 +49,7 @@ public sealed class CaptureSessionTests : IDisposable, ICapturingNode
     Task<List<WantedTap>> ICapturingNode.SelectAsync(CapturePlan plan)
     {
         Assert.IsType<CaptureStarted>(Assert.Single(_journal));
+        _hasUsedThreadPool |= Thread.CurrentThread.IsThreadPoolThread;
         _selections.Writer.TryWrite(plan);
         return Task.FromResult<List<WantedTap>>([]);
     }
@@ -55,7 +58,9 @@ public sealed class CaptureSessionTests : IDisposable, ICapturingNode
     {
         if (_journalFault is null)
             _journal.Enqueue(e);
-        return Task.FromResult(_journalFault);
+        if (e is CaptureEnded)
+            _endIsJournalled.SetResult();
+        return _journalHangs ? new TaskCompletionSource<string?>().Task : Task.FromResult(_journalFault);
     }
 
     public void Dispose() => _connection.Dispose();
@@ -72,6 +77,27 @@ public sealed class CaptureSessionTests : IDisposable, ICapturingNode
 
         Assert.Equal(CaptureEndReason.Stopped, (await ReceiveAsync()).Ended);
         await MustEndAsync(CaptureEndReason.Stopped, hangsUp: true);
+    }
+
+    [Fact]
+    public async Task It_waits_for_packets_outside_the_thread_pool()
+    {
+        await StartAsync();
+        await MustEndAsync(CaptureEndReason.Disconnected, hangsUp: true);
+
+        Assert.False(_hasUsedThreadPool);
+    }
+
+    [Fact]
+    public async Task The_command_learns_of_the_end_even_if_the_journal_hangs()
+    {
+        await StartAsync();
+        _journalHangs = true;
+        await SendAsync(new ClientMessage(Stop: true));
+        await _endIsJournalled.Task.WaitAsync(s_deadline);
+        _time.Advance(TimeSpan.FromSeconds(3));
+
+        Assert.Equal(CaptureEndReason.Stopped, (await ReceiveAsync()).Ended);
     }
 
     [Fact]

@@ -97,6 +97,30 @@ public sealed class TapTests : IDisposable
     }
 
     [SkippableFact]
+    public void An_interface_that_is_no_longer_wanted_gives_its_queue_in_batches_and_nothing_later()
+    {
+        const int Queued = 500;
+        var sandbox = new SandboxRef(_lab.NetnsPath, _namespace.Id.Device, _namespace.Id.Inode);
+        using var taps = new TapSet(hasPayload: true);
+        taps.Update([new WantedTap(new TapKey(sandbox, "near"), "shop/web", [], s_all with { Protocol = PacketProtocol.Udp })], filtersChanged: false);
+        taps.Outbox.Clear();
+        byte[] frame = [.. Ethernet(Packet(Host(1, false), Host(2, false), Udp, 53)), .. new byte[1200]];
+        for (var sent = 0; sent < Queued; sent++)
+            _sender.Send(frame);
+
+        taps.Update([], filtersChanged: false);
+        List<int> batches = [];
+        while (taps.ReadStopped())
+        {
+            _sender.Send(frame);
+            batches.Add(PacketBatch.Read(taps.Outbox.Dequeue().Packets).Count);
+            Assert.Empty(taps.Outbox);
+        }
+
+        Assert.Equal((3, Queued, Queued), (batches.Count, batches.Sum(), taps.Packets));
+    }
+
+    [SkippableFact]
     public void A_received_frame_keeps_its_VLAN_tag_and_outlives_its_interface()
     {
         using var tap = new Tap(0, _namespace, _far, s_all, hasPayload: true);

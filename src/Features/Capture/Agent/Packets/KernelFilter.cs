@@ -21,6 +21,8 @@ internal sealed class KernelFilter
 
     private KernelFilter(PacketFilter filter, bool hasEthernetHeader) => (_filter, _ip) = (filter, hasEthernetHeader ? PacketHeaders.EthernetBytes : 0u);
 
+    public static BpfInstruction[] RejectAll => [new(Return, 0, 0, 0)];
+
     /// <param name="keptBytes">How much of a frame the kernel copies.</param>
     public static BpfInstruction[] Compile(PacketFilter filter, bool hasEthernetHeader, int keptBytes)
     {
