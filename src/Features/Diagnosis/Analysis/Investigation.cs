@@ -36,6 +36,7 @@ internal static class Investigation
             outcomes.AddTo(route);
             await HostPortFindings.RefineAsync(source, route);
             pods.Refine(route);
+            RolloutFindings.Refine(route);
             errors.Refine(route);
             UnsentFindings.AddTo(route, errors, source.EndTime);
             new RouteConflictFindings(evidence).Refine(route);

@@ -156,7 +156,7 @@ internal sealed class OutcomeFindings(EvidenceSource source, IReadOnlyDictionary
         }
         var openPorts = scan.Listeners.Where(listener => listener.Scope == ListenerScope.All).Select(listener => $"{listener.Port}").ToList();
         var portList = openPorts.Count == 0 ? "no TCP port" : DiagnosisText.List(openPorts);
-        finding = finding with { Evidence = [$"At {DiagnosisText.Time(scan.At)}, {leg.Target} listened on {portList}."] };
+        finding = finding with { Evidence = [$"At {DiagnosisText.Time(scan.At)}, {leg.Target} listened on {portList}."], OpenPorts = [.. openPorts] };
         if (ServiceAddressFindings.OtherWorkload(route, leg, finding) is { } selected)
             return selected with { Cause = Cause.NoListener, Reason = $"nothing listens on {port} in {target}" };
         return !hasWorked && openPorts.Count > 0 && !route.Frontends.IsEmpty ? WrongTargetPort(finding, route, openPorts)

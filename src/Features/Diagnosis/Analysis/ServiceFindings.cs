@@ -1,6 +1,8 @@
+using System.Text.Json.Nodes;
 using Fabric.History;
 using Fabric.Kubernetes;
 using Fabric.Messages;
+using Fabric.Policy;
 using Fabric.Services;
 
 namespace Fabric.Diagnosis;
@@ -82,7 +84,7 @@ internal sealed class ServiceFindings(ServiceTimeline timeline)
         {
             (0, null) => ("It has no serving endpoints.", slices),
             (0, var selector) => ($"Its EndpointSlices list no pod for its selector {selector}.",
-                new Remedy("Compare it with the running pods' labels:", $"kubectl get pods {namespaceFlag} --show-labels")),
+                RestoreSelector(service, gap) ?? new Remedy("Compare it with the running pods' labels:", $"kubectl get pods {namespaceFlag} --show-labels")),
             (_, null) => ($"Not ready: {DiagnosisText.List(unready)}.", slices),
             (_, var selector) => ($"Not ready: {DiagnosisText.List(unready)}.",
                 new Remedy("See why:", $"kubectl describe pods {namespaceFlag} -l {DiagnosisText.ShellQuote(selector)}")),
@@ -102,6 +104,18 @@ internal sealed class ServiceFindings(ServiceTimeline timeline)
 
     public static string PatchCommand(string service, string operations) =>
         $"kubectl patch service {DiagnosisText.KubectlArgs(service)} --type json -p {DiagnosisText.ShellQuote(operations)}";
+
+    /// <returns>Null unless the Service lost its endpoints when its selector changed.</returns>
+    private Remedy? RestoreSelector(ServiceRecord service, Period gap)
+    {
+        var former = timeline.Versions.LastOrDefault(version => version.Service.Selector != service.Selector && version.Period.From < gap.From);
+        var hasServed = timeline.Endpoints.Any(e => e.State == EndpointState.Ready && e.Period.To == gap.From);
+        if (former is not { Service.Selector: { } selector } || !hasServed || (former.Period.To - gap.From).Duration() > Attempt.Tolerance)
+            return null;
+        var labels = new JsonObject(Workloads.ParseSelector(selector).Select(label => KeyValuePair.Create(label.Key, (JsonNode?)label.Value)));
+        return new Remedy("To restore the former selector:",
+            PatchCommand(Key, $$"""[{"op": "replace", "path": "/spec/selector", "value": {{labels.ToJsonString()}}}]"""));
+    }
 
     private Finding Create(Cause cause, string reason, Period period, Remedy remedy)
     {

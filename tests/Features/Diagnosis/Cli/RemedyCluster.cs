@@ -42,6 +42,7 @@ public sealed class RemedyCluster : IDisposable
             server.Kubectl("apply", "-f", Path.Combine(LabCheckout.Root, "k8s", "base", "crds", "trafficpolicies.yaml"));
             server.Kubectl("wait", "--for=condition=Established", "crd", "--all");
             server.Apply("apiVersion: fabric.cni.dev/v1alpha1\nkind: TrafficPolicy\nmetadata: {name: block, namespace: shop}\nspec: {podSelector: {}}");
+            CreateDeployment(server);
             _hasObjects = true;
         }
         var type = service.Addresses.Any(address => address.Kind == ServiceAddressKind.LoadBalancer) ? "LoadBalancer"
@@ -53,6 +54,7 @@ public sealed class RemedyCluster : IDisposable
             metadata: {name: {{service.Name}}, namespace: {{service.Namespace}} }
             spec:
               type: {{type}}
+              {{(service.Selector is { } selector ? $"selector: {{{selector.Replace("=", ": ", StringComparison.Ordinal)}}}" : "")}}
               ports: [{port: {{service.Ports[0].Port}} }]
               internalTrafficPolicy: {{service.InternalPolicy}}
               {{(type == "ClusterIP" ? "" : $"externalTrafficPolicy: {service.ExternalPolicy}")}}
@@ -72,5 +74,32 @@ public sealed class RemedyCluster : IDisposable
     {
         if (_server.IsValueCreated)
             _server.Value.Dispose();
+    }
+
+    /// <summary>Creates the Deployment api with two revisions, as its controller would.</summary>
+    private static void CreateDeployment(LabKubernetes server)
+    {
+        server.Apply($"apiVersion: apps/v1\nkind: Deployment\nmetadata: {{name: api, namespace: shop}}\n{Spec(2)}");
+        var uid = server.Kubectl("get", "deployment", "api", "--namespace=shop", "-o", "jsonpath={.metadata.uid}");
+        foreach (var revision in new[] { 1, 2 })
+        {
+            server.Apply($$"""
+                apiVersion: apps/v1
+                kind: ReplicaSet
+                metadata:
+                  name: api-{{revision}}
+                  namespace: shop
+                  labels: {app: api}
+                  annotations: {deployment.kubernetes.io/revision: "{{revision}}"}
+                  ownerReferences: [{apiVersion: apps/v1, kind: Deployment, name: api, uid: {{uid}}, controller: true}]
+                {{Spec(revision)}}
+                """);
+        }
+
+        static string Spec(int revision) => $$"""
+            spec:
+              selector: {matchLabels: {app: api} }
+              template: {metadata: {labels: {app: api} }, spec: {containers: [{name: main, image: "api:{{revision}}"}]} }
+            """;
     }
 }

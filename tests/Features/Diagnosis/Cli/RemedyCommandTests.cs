@@ -48,6 +48,8 @@ public sealed partial class RemedyCommandTests(RemedyCluster cluster) : Workload
         ["no such port"] = ("kubectl edit service", t => t.ServeAsync(DbService, ["deploy/web", "svc/db:81"])),
         ["former ClusterIP"] = ("kubectl get service", t => t.ChangeClusterIpAsync()),
         ["no selected pod"] = ("kubectl get pods -n shop --show-labels", t => t.ServeAsync(DbService, s_viaService, [])),
+        ["changed selector"] = ("/spec/selector", t => t.ChangeSelectorAsync()),
+        ["rollout"] = ("kubectl rollout undo", t => t.RollOutAsync()),
         ["no endpoint without a selector"] = ("kubectl get endpointslices", t => t.ServeAsync(DbService with { Selector = null }, s_viaService, [])),
         ["unready pod"] = ("kubectl describe pods -n shop -l", t => t.ServeAsync(DbService, s_viaService, [new(t.Flow.Target.Address, EndpointState.Unready)])),
         ["no pod"] = ("kubectl get pods,events", t => t.RemoveServerAsync()),
@@ -139,6 +141,18 @@ public sealed partial class RemedyCommandTests(RemedyCluster cluster) : Workload
     {
         await ServeAsync(DbService, []);
         return await ServeAsync(DbService with { Addresses = [ServiceAddress.Parse("10.96.0.10")] }, ["deploy/web", "10.96.0.9:80"]);
+    }
+
+    private async Task<string[]> ChangeSelectorAsync()
+    {
+        await ServeAsync(DbService, []);
+        return await ServeAsync(DbService with { Selector = "app=sql" }, s_viaService, []);
+    }
+
+    private async Task<string[]> RollOutAsync()
+    {
+        await ReplaceServerAsync(NewRevision, 60);
+        return s_viaService;
     }
 
     private async Task<string[]> RemoveServerAsync()

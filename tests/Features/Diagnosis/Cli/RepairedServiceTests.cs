@@ -31,6 +31,16 @@ public sealed class RepairedServiceTests : WorkloadIncidentTestBase
         Assert.Contains("no pod for its selector app=db,tier=backend.", await AskLaterAsync(), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("app=db,tier=backend", """{"op": "replace", "path": "/spec/selector", "value": {"app":"db"}}""")]
+    [InlineData("app=db", "kubectl get pods -n shop --show-labels")]
+    public async Task The_former_selector_is_offered_only_if_its_change_took_the_endpoints(string selector, string remedy)
+    {
+        await BreakAsync(DbService with { Selector = selector });
+
+        Assert.Contains(remedy, await AskLaterAsync(), StringComparison.Ordinal);
+    }
+
     private async Task BreakAsync(ServiceRecord service)
     {
         await RecordServiceAsync(DbService, Ready(Flow.Target));

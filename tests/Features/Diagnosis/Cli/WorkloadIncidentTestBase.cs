@@ -11,7 +11,7 @@ namespace Fabric.Cli.Tests;
 /// <summary>Adds further pods, flows, policies and a Service to the two nodes.</summary>
 public abstract class WorkloadIncidentTestBase : RecordedIncidentTestBase
 {
-    private protected const string Successor = "web-7d9f8c6b54-m8t2z";
+    private protected const string Successor = "web-7d9f8c6b54-m8t2z", FormerPod = "api-5c7d9f8b64-k2x4v", NewRevision = "api-68b7c9d5f4-q8w2z";
 
     private readonly Dictionary<NodeName, long> _lastEvidence = [];
 
@@ -66,6 +66,22 @@ public abstract class WorkloadIncidentTestBase : RecordedIncidentTestBase
     {
         Services = [service], Slices = [new SliceRecord("shop", "db-1", "db", [new PortRecord("", PortRange.Tcp, 5432)], [.. endpoints])], HasServices = true,
     });
+
+    /// <summary>The Service's working endpoint, a pod of the Deployment api, is replaced by one that refuses connections.</summary>
+    private protected async Task ReplaceServerAsync(string pod, int ageSeconds, params Diagnosis.Listener[] listeners)
+    {
+        var former = await StartAsync(NodeB, FormerPod);
+        await RecordServiceAsync(DbService, Ready(former));
+        PassMinutes(1);
+        Record(TrafficOutcome.Established, 3, Flow with { Target = former, Service = Flows.Service });
+        PassMinutes(1);
+        var successor = await StartAsync(NodeB, pod);
+        await RecordServiceAsync(DbService, Ready(successor));
+        await NodeB.DetachAsync($"shop/{FormerPod}");
+        Clock.Pass(TimeSpan.FromSeconds(ageSeconds));
+        Record(TrafficOutcome.Refused, 3, Flow with { Target = successor, Service = Flows.Service });
+        await RecordAsync(NodeB, EvidenceRecorded.Empty with { Scans = [new ListenerScan(Clock.Now, successor.Address, [.. listeners])] });
+    }
 
     /// <summary>Records a state of db-0.</summary>
     private protected Task RecordPodAsync(Func<PodRecord, PodRecord> change) =>
