@@ -56,12 +56,16 @@ internal sealed class PodFindings(IReadOnlyDictionary<NodeName, NodeEvidence> ev
             return null;
         var workload = Workloads.FromPodName(began.Key);
         var isAtOnce = first.Time - began.At < Attempt.Tolerance;
+        // The kubelet can stop the server before the agent hears of the deletion.
+        var order = first.Time < began.At ? $"The first failure was at {DiagnosisText.Time(first.Time)}, and the node learned at "
+                + $"{DiagnosisText.Time(began.At)} that {began.Key} was terminating."
+            : $"{began.Key} began terminating at {DiagnosisText.Time(began.At)}, and the first failure was at {DiagnosisText.Time(first.Time)}.";
         return finding with
         {
             Reason = first.IsAfterHandshake ? $"its connections break when a pod of {workload} terminates"
                 : $"it connects to a pod of {workload} that is terminating",
             IsUnexplained = false,
-            Evidence = [$"{began.Key} began terminating at {DiagnosisText.Time(began.At)}, and the first failure was at {DiagnosisText.Time(first.Time)}."],
+            Evidence = [order],
             LikelyCause = isAtOnce
                 ? "The server stops at SIGTERM, before its clients and proxies have dropped its address. A preStop hook that sleeps avoids that."
                 : "The client keeps using the pod until it is killed. The server should close its connections gracefully after SIGTERM.",

@@ -72,6 +72,10 @@ public sealed record Incident(Cause Cause, string Reason, DateTimeOffset? From, 
     [JsonPropertyName("isOfLookup")]
     public bool IsDnsFailure { get; init; }
 
+    /// <summary>Whether all of its connections are to a DNS server's port.</summary>
+    [JsonIgnore]
+    public bool IsToResolver { get; init; }
+
     /// <summary>Set if a line of <see cref="DiagnosisResult.Folded"/> covers it.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public NoiseKind? FoldedAs { get; init; }

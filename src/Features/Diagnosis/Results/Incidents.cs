@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Fabric.DomainNames;
 using Fabric.FlowRecords;
 
 namespace Fabric.Diagnosis;
@@ -73,6 +74,7 @@ internal static class Incidents
             ChangesOf(parts), [.. evidence.OfType<string>()], period.IsOpen ? latest.Finding.Remedy : null)
         {
             LikelyCause = latest.Finding.LikelyCause,
+            IsToResolver = parts.TrueForAll(part => part.Route.Port == DnsLayout.DnsPort),
             HadAttempts = attempts > 0 || LiesBetweenFailures(parts, period),
             LastFailure = parts.SelectMany(part => part.Finding.Failures).Max(failure => (DateTimeOffset?)failure.Time),
         };

@@ -189,7 +189,9 @@ internal sealed class FailureSurvey(EvidenceSource source, string scope, Func<At
         var healthy = isComplete ? DiagnosisStatus.Allowed : DiagnosisStatus.Unknown;
         return incidents.Where(incident => incident.To is null).ToList() switch
         {
-            [var only] => (DiagnosisStatus.Fails, $"Connections {scope} fail {only.PeriodText}: {only.Reason}."),
+            [var only] => (DiagnosisStatus.Fails, $"{(only.IsToResolver ? "DNS queries" : "Connections")} {scope} fail {only.PeriodText}: {only.Reason}."),
+            [{ IsToResolver: true } first, ..] all =>
+                (DiagnosisStatus.Fails, $"Connections {scope} fail for {all.Count} reasons. The first affects DNS queries: {first.Reason}."),
             [{ LastSuccess: { } worked } first, ..] all => (DiagnosisStatus.Fails,
                 $"Connections {scope} fail for {all.Count} reasons. The first affects one that worked at {DiagnosisText.Time(worked)}: {first.Reason}."),
             [var first, ..] all => (DiagnosisStatus.Fails, $"Connections {scope} fail for {all.Count} reasons. The first: {first.Reason}."),

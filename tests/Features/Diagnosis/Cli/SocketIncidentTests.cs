@@ -1,6 +1,7 @@
 using Fabric.Diagnosis;
 using Fabric.FlowRecords;
 using Fabric.History.Tests.Traffic;
+using Fabric.Messages;
 
 namespace Fabric.Cli.Tests;
 
@@ -132,6 +133,26 @@ public sealed class SocketIncidentTests : WorkloadIncidentTestBase
         Record(TrafficOutcome.Refused, 3, Flow);
 
         Assert.Contains(reason, (await AskAsync(s_question)).Stdout.Split('\n')[0], StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_failure_is_not_said_to_precede_the_termination_that_causes_it()
+    {
+        Record(TrafficOutcome.Refused, 3, Flow);
+        Clock.Pass(TimeSpan.FromSeconds(1));
+        await RecordPodAsync(pod => pod with { IsTerminating = true });
+
+        Assert.Matches(@"the node learned at \S+( \S+)? that shop/db-0 was terminating", (await AskAsync(s_question)).Stdout);
+    }
+
+    [Fact]
+    public async Task A_surveys_headline_says_that_the_failed_connections_are_DNS_queries()
+    {
+        await LockAsync();
+        PassMinutes(1);
+        RecordDenied(Flow with { Protocol = PortRange.Udp, Port = 53 });
+
+        Assert.StartsWith("✗ DNS queries in namespace shop fail since", (await AskAsync()).Stdout, StringComparison.Ordinal);
     }
 
     /// <summary>One attempt a second, through one writer, as in an agent.</summary>
