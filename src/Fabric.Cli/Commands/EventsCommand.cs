@@ -17,7 +17,11 @@ internal sealed partial class EventsCommand(CommonOptions common)
 
     private const int DefaultLimit = 100;
 
-    private readonly NameArgument _subject = new("NAME", "Show only the events about", NameKinds.Source) { Arity = ArgumentArity.ZeroOrOne };
+    private readonly NameArgument _subject = new("NAME", "Show only the events about", NameKinds.Source | NameKinds.Service)
+    {
+        Arity = ArgumentArity.ZeroOrOne,
+    };
+
     private readonly NameOption _pod = new("--pod", "Show only the events of", NameKinds.Pods | NameKinds.Address);
     private readonly NamespaceOptions _namespaces = new(common, NamespaceUse.Filter);
     private readonly Option<string?> _container = new("--container")

@@ -13,7 +13,8 @@ internal sealed class ExplainCommand
     private readonly Action<Command, string[]> _setExamples;
     private readonly JournalQueryRunner _journalQuery;
     private readonly Argument<string> _flow = new("COOKIE|MATCH") { Description = "The flow's cookie, parts of its match, or a line of a dump" };
-    private readonly NameArgument _port = new("POD|ID|IF", "The owner", NameKinds.Pods | NameKinds.Address, "a container's id", "an interface on the host");
+    private readonly NameArgument _port =
+        new("POD|ID|IF", "The owner", NameKinds.Pods | NameKinds.Service | NameKinds.Address, "a container's id", "an interface on the host");
     private readonly NamespaceOptions _portNamespaces;
     private readonly AddressArgument _address;
 

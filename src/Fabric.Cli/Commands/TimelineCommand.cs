@@ -12,7 +12,7 @@ namespace Fabric.Cli;
 internal sealed class TimelineCommand(CommonOptions common)
 {
     private readonly JournalQueryRunner _journalQuery = new(common);
-    private readonly NameArgument _pod = new("POD|ID", "What was attached", NameKinds.Pods | NameKinds.Address, "a container's id")
+    private readonly NameArgument _pod = new("POD|ID", "What was attached", NameKinds.Pods | NameKinds.Service | NameKinds.Address, "a container's id")
     {
         Arity = ArgumentArity.ZeroOrOne,
     };

@@ -33,13 +33,19 @@ public static class NameLookups
         }
     }
 
-    /// <summary>Finds the pods that a pod's name, a workload or an address refers to, with their nodes.</summary>
+    /// <summary>Finds the pods that a pod's name, a workload, a Service or an address refers to, with their nodes.</summary>
     /// <exception cref="CommandException">There are none. <see cref="CommandException.IsNotFound"/> is then set.</exception>
     public static async Task<ImmutableArray<NamedInstance>> FindPodsAsync(this INameLookup lookup, EndpointName name)
     {
-        var found = name is { Namespace: EndpointName.AnyNamespace, Address: null }
-            ? (await lookup.ListPodsAsync(name.Namespace)).Where(pod => name.IsPod(pod.Pod) || name.HasPod(pod.Pod))
-            : (await lookup.ResolveAsync(name)).Instances;
+        var found = name switch
+        {
+            { Namespace: EndpointName.AnyNamespace, Kind: EndpointKind.Service } =>
+                throw new CommandException(ExitCode.Usage, $"svc/{name.Name} can't be looked up in all namespaces: use -n instead of -A"),
+            { Namespace: EndpointName.AnyNamespace, Address: null } =>
+                (await lookup.ListPodsAsync(name.Namespace)).Where(pod => name.IsPod(pod.Pod) || name.HasPod(pod.Pod)),
+            { Kind: EndpointKind.Service } => await lookup.ListEndpointsAsync(name),
+            _ => (await lookup.ResolveAsync(name)).Instances,
+        };
         return Limit(found) is [_, ..] pods ? pods
             : throw new CommandException(ExitCode.Failure, $"{name} has no pod on the pod network: check the name and the time") { IsNotFound = true };
     }

@@ -23,6 +23,10 @@ public interface INameLookup : IDisposable
     /// <exception cref="CommandException">Nothing had the name. <see cref="CommandException.IsNotFound"/> is then set.</exception>
     Task<NamedObject> ResolveAsync(EndpointName name, bool mayBeService = false, NamedObject? client = null);
 
+    /// <summary>The pods that were endpoints of a Service.</summary>
+    /// <exception cref="CommandException">There was no such Service. <see cref="CommandException.IsNotFound"/> is then set.</exception>
+    Task<ImmutableArray<NamedInstance>> ListEndpointsAsync(EndpointName service);
+
     /// <param name="ns">A namespace, or <see cref="EndpointName.AnyNamespace"/>.</param>
     Task<ImmutableArray<NamedInstance>> ListPodsAsync(string ns);
 }

@@ -34,22 +34,37 @@ internal sealed class NameLookup(WhySession session) : INameLookup
 
     public async Task<NamedObject> ResolveAsync(EndpointName name, bool mayBeService = false, NamedObject? client = null)
     {
-        try
-        {
-            var clients = (client?.Instances ?? []).Select(end => new ConnectionEnd(end.Node, end.Pod, end.Addresses, Period.Always));
-            var found = mayBeService ? await _names.ResolveTargetAsync(name, name.Port, [.. clients]) : await _names.ResolveSourceAsync(name);
-            return found.Service is { } service ? ToObject(found.Name, service) : new NamedObject(found.Name, ToInstances(found.Instances));
-        }
-        catch (UnknownNameException e)
-        {
-            throw new CommandException(ExitCode.Failure, e.Message, e) { IsNotFound = true };
-        }
+        var clients = (client?.Instances ?? []).Select(end => new ConnectionEnd(end.Node, end.Pod, end.Addresses, Period.Always));
+        var found = await RequireAsync(mayBeService ? _names.ResolveTargetAsync(name, name.Port, [.. clients]) : _names.ResolveSourceAsync(name));
+        return found.Service is { } service ? ToObject(found.Name, service) : new NamedObject(found.Name, ToInstances(found.Instances));
+    }
+
+    public async Task<ImmutableArray<NamedInstance>> ListEndpointsAsync(EndpointName service)
+    {
+        var found = await RequireAsync(_names.ResolveTargetAsync(service, null, []));
+        if (found.Service is not { Versions: [.., var last] } timeline)
+            return ToInstances(found.Instances);
+        var periods = timeline.Endpoints.ToLookup(endpoint => endpoint.Address, endpoint => endpoint.Period);
+        return ToInstances((await _names.ListPodsAsync(last.Service.Namespace))
+            .Where(pod => pod.Addresses.SelectMany(address => periods[address]).Any(pod.Period.Overlaps)));
     }
 
     public async Task<ImmutableArray<NamedInstance>> ListPodsAsync(string ns) =>
         ToInstances((await _names.ListPodsAsync(ns == EndpointName.AnyNamespace ? [] : [ns])).Where(end => end.Pod is not null));
 
     public void Dispose() => session.Dispose();
+
+    private static async Task<ResolvedEndpoint> RequireAsync(Task<ResolvedEndpoint> resolving)
+    {
+        try
+        {
+            return await resolving;
+        }
+        catch (UnknownNameException e)
+        {
+            throw new CommandException(ExitCode.Failure, e.Message, e) { IsNotFound = true };
+        }
+    }
 
     private static NamedObject ToObject(string name, ServiceTimeline timeline)
     {
