@@ -43,10 +43,12 @@ internal static class KubectlPlugin
         // The files that the web UI's --journal names are on this machine.
         if (AsksForHelp(args) || isWebUi && NeedsNoCluster(args))
             return await FabricCommand.InvokeAsync(args, serveUi);
-        var (pods, parsed) = (new AgentPods(kubectl), FabricCommand.BuildRoot().Parse(args));
+        var tree = FabricCommand.BuildTree(new CommonOptions(), serveUi, kubectl);
+        var (pods, parsed) = (new AgentPods(kubectl), tree.Root.Parse(args));
         var call = new PluginCommand(kubectl, node, args, local => FabricCommand.InvokeAsync(local, serveUi))
         {
             NeedsContext = NamespaceOptions.NeedsContext(parsed),
+            DependsOnNode = parsed.Errors.Count == 0 && tree.DependsOnNode(parsed),
         };
         if (parsed.CommandResult.Command.Options.OfType<ThroughKubectlOption>().SingleOrDefault() is { } throughKubectl)
         {
@@ -55,7 +57,7 @@ internal static class KubectlPlugin
         }
         if (await pods.IsExecForbiddenAsync() && await RunWithoutExecAsync(call) is { } exitCode)
             return exitCode;
-        if (await pods.ChooseAsync(node) is not { } pod)
+        if (await pods.ChooseAsync(node, isQuiet: node is null && !call.DependsOnNode) is not { } pod)
             return ExitCode.Unreachable;
         if (isWebUi)
         {

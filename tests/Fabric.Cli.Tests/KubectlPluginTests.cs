@@ -40,6 +40,13 @@ public sealed class KubectlPluginTests : IDisposable
     }
 
     [Theory]
+    [InlineData("why -A")]
+    [InlineData("status --all-nodes")]
+    [InlineData("network list")]
+    public async Task It_names_no_node_if_each_would_answer_the_same(string command) =>
+        Assert.Empty((await RunAsync("fabric-node-x7 node-b True\nfabric-node-a1 node-a True\n", command.Split(' '))).Stderr);
+
+    [Theory]
     [InlineData("fabric-node-a1 node-a False")]
     [InlineData("hanging node-a True")]
     [InlineData("failing node-a True")]

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.CommandLine.Parsing;
 using Fabric.Messages;
 
 namespace Fabric.CommandLine.Commands;
@@ -62,6 +63,13 @@ public sealed class CommandTree(RootCommand root, CommonOptions common, Kubectl 
     {
         _teamOptions[command] = [common.Output.Name, common.Verbose.Name, "--namespace", NamespaceOptions.ContextOption, .. options];
         return command;
+    }
+
+    /// <summary>Whether the result of a command line depends on the node that runs it, so that the user should learn which one that is.</summary>
+    public bool DependsOnNode(ParseResult parsed)
+    {
+        var command = parsed.RootCommandResult.Children.OfType<CommandResult>().SingleOrDefault()?.Command;
+        return command is not null && _groups[command] is not (CommandGroup.Connections or CommandGroup.Administration) && !parsed.GetValue(common.AllNodes);
     }
 
     internal string[] ExamplesOf(Command command) => _examples.GetValueOrDefault(command, []);

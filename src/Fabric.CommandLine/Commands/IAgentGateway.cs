@@ -20,6 +20,9 @@ public sealed record PluginCommand(Kubectl Kubectl, string? Node, string[] Argum
     /// <inheritdoc cref="NamespaceOptions.NeedsContext"/>
     public bool NeedsContext { get; init; }
 
+    /// <inheritdoc cref="CommandTree.DependsOnNode"/>
+    public bool DependsOnNode { get; init; }
+
     /// <summary>The value of <c>-n</c> among arguments; null if there is none.</summary>
     public static string? ParseNamespace(string[] arguments)
     {

@@ -89,7 +89,7 @@ internal sealed class HistoryGateway : IAgentGateway
         var node = command.Node is { } named
             ? CommonOptions.ParseNode(named)
             : (await anyAgent.GetAsync(AdminPaths.Status, AdminJson.Default.StatusResult, cancellationToken)).Answer.Node;
-        if (command.Node is null)
+        if (command is { Node: null, DependsOnNode: true })
             ProgressLine.WriteMessage(AgentPods.ChosenNodeNotice(node.Value));
         return await command.RunLocallyAsync(
             ["--admin-socket", proxy.AddressOf(HistoryApi.AgentPath(node.Value)), .. await command.ApplyContextDefaultsAsync()]);
