@@ -11,6 +11,11 @@ public sealed class AdminRelay : IAsyncDisposable
     /// <summary>The hidden command at the other end.</summary>
     public const string CommandName = "relay";
 
+    private const string SocketName = "relay.sock";
+
+    /// <summary>The time that a connection's process may need to reach the agent. kubectl gives up on a node after that long.</summary>
+    private static readonly TimeSpan s_startTime = TimeSpan.FromSeconds(30);
+
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("fabric-relay-");
     private readonly Socket _listener = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
     private readonly CancellationTokenSource _stop = new();
@@ -27,7 +32,10 @@ public sealed class AdminRelay : IAsyncDisposable
         _acceptLoop = AcceptAsync();
     }
 
-    public string Path => System.IO.Path.Combine(_folder.FullName, "admin.sock");
+    public string Path => System.IO.Path.Combine(_folder.FullName, SocketName);
+
+    /// <summary>How much longer than an agent's own socket this one may take to answer.</summary>
+    public static TimeSpan DelayOf(string socketPath) => System.IO.Path.GetFileName(socketPath) == SocketName ? s_startTime : TimeSpan.Zero;
 
     /// <summary>Copies between the streams and a socket, until the peer closes the socket.</summary>
     public static async Task RelayAsync(string socketPath, Stream input, Stream output, CancellationToken cancellationToken)

@@ -96,7 +96,8 @@ public sealed class AgentClient : IDisposable
     private async Task<byte[]> ReadAsync(HttpMethod method, string path, TimeSpan? timeout, HttpContent? content, CancellationToken cancellationToken)
     {
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        deadline.CancelAfter(timeout ?? DefaultTimeout);
+        var limit = (timeout ?? DefaultTimeout) + AdminRelay.DelayOf(_socketPath);
+        deadline.CancelAfter(limit);
         try
         {
             using var response = await SendAsync(method, path, deadline.Token, content);
@@ -105,7 +106,7 @@ public sealed class AgentClient : IDisposable
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
             throw new CommandException(ExitCode.Unreachable,
-                $"{(IsRemote ? "the server" : $"the agent at {_socketPath}")} did not answer within {(timeout ?? DefaultTimeout).TotalSeconds:0} s");
+                $"{(IsRemote ? "the server" : $"the agent at {_socketPath}")} did not answer within {limit.TotalSeconds:0} s");
         }
         catch (HttpIOException e)
         {
