@@ -31,7 +31,7 @@ internal static class TraceView
             output.Write($"{address}\n");
         if (trace.Service is { } service)
             output.Write($"{service}\n");
-        output.Write($"{(trace.IsAnswered ? "✓" : "✗")} {trace.Verdict}\n");
+        output.Write($"{(!trace.IsAnswered ? "✗" : trace.IsIncomplete ? "?" : "✓")} {trace.Verdict}\n");
         foreach (var note in trace.Notes)
             output.Write($"  {note}\n");
         foreach (var warning in trace.Warnings)

@@ -110,6 +110,10 @@ public sealed record TraceResult([property: JsonPropertyName("question")] string
 
     /// <summary>Conditions that may soon drop such packets, such as a nearly full conntrack table.</summary>
     public ImmutableArray<string> Warnings { get; init; } = [];
+
+    /// <summary>Whether the trace ends before the packet's real destination, so that an answer proves nothing. <see cref="Warnings"/> says why.</summary>
+    [JsonIgnore]
+    public bool IsIncomplete { get; init; }
 }
 
 /// <summary>A traced node, and the journal position from which its flows were read.</summary>

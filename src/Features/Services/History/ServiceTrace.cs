@@ -18,10 +18,9 @@ internal sealed class ServiceTrace : ITraceStep, IDryRunSource
             Endpoints = service.Endpoints.Select(endpoint => service.QueryToEndpoint(endpoint, query)),
         };
 
-    public TraceResult AddTo(TraceResult result, Exchange exchange) => result with
-    {
-        Service = exchange.Service?.ToString(), Warnings = IsLeftToKubeProxy(exchange) ? result.Warnings.Add(KubeProxyWarning) : result.Warnings,
-    };
+    public TraceResult AddTo(TraceResult result, Exchange exchange) => IsLeftToKubeProxy(exchange)
+        ? result with { IsIncomplete = true, Warnings = result.Warnings.Add(KubeProxyWarning) }
+        : result with { Service = exchange.Service?.ToString() };
 
     public CauseChain? CauseOf(VerdictFlip flip) => flip.Event.Event is ServicesChanged change ? ServiceCauses.Of(flip, change) : null;
 

@@ -202,9 +202,11 @@ public sealed class PolicyIncidentTests(IncidentLab lab, ITestOutputHelper outpu
             ($"explain drop deploy/web svc/db -n {ns}", scene.Near == scene.Lab.First
                 ? $"✗ dropped on {scene.Far.Lab.Name}: no rule of NetworkPolicy {ns}/lock allows it"
                 : "! The trace ends at kube-proxy"),
+            ($"explain drop {ns}/web svc/db", scene.Near == scene.Lab.First ? "✗ " : "? "),
             ($"explain drop {ns}/web db-0:{Scene.TargetPort}", $"NetworkPolicy {ns}/lock"),
             ($"observe sts/db -A --since 10m --address {scene.AddressOf("db-0")}", server),
             ($"events sts/db -n {ns} -n 100", server),
+            ($"events svc/db -n {ns}", server),
             ($"timeline {ns}/sts/db", server),
             ($"policies {ns}/db", $"NetworkPolicy {ns}/lock"),
             ($"ports {scene.AddressOf("db-0")} -A --at now", server),
