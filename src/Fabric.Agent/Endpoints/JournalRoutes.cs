@@ -50,13 +50,25 @@ public sealed class JournalRoutes(NodeReader reader, INodeJournal journal, Verif
         }
     }
 
-    /// <summary>Sends a copy, so that the journal may change meanwhile. The copy is stored next to the journal until it has been sent.</summary>
     /// <remarks>Only one export runs at a time: several could fill the disk, and then no pod could be attached.</remarks>
     private async Task ExportAsync(AdminRequest request)
     {
-        var (path, cancellationToken) = (reader.JournalPath, request.Aborted);
         var since = request.TimeOf("since", time.GetUtcNow());
-        await _copying.WaitAsync(cancellationToken);
+        await _copying.WaitAsync(request.Aborted);
+        try
+        {
+            await SendCopyAsync(request, since);
+        }
+        finally
+        {
+            _copying.Release();
+        }
+    }
+
+    /// <summary>Sends a copy, so that the journal may change meanwhile. The copy is stored next to the journal until it has been sent.</summary>
+    private async Task SendCopyAsync(AdminRequest request, DateTimeOffset? since)
+    {
+        var (path, cancellationToken) = (reader.JournalPath, request.Aborted);
         var bundle = $"{path}.sent{JournalBundle.Extension}";
         try
         {
@@ -79,7 +91,6 @@ public sealed class JournalRoutes(NodeReader reader, INodeJournal journal, Verif
         finally
         {
             File.Delete(bundle);
-            _copying.Release();
         }
     }
 }
