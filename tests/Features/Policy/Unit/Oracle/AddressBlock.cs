@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Net;
+using System.Net.Sockets;
 
 namespace Fabric.Policy.Tests.Oracle;
 
@@ -10,9 +11,11 @@ internal static class AddressBlock
     /// Whether the other end is in a block, and in none of its exceptions. A node is there by its own addresses of the packets' family, whatever address
     /// these have. That one counts if the block says nothing of the others, or if an exception is for it alone.
     /// </summary>
-    public static bool Has(string block, IReadOnlyCollection<string> except, Side side)
+    /// <param name="isAllowRule">Whether a NetworkPolicy or TrafficPolicy allows the block. Without exceptions, that opens no node's gateway address.</param>
+    public static bool Has(string block, IReadOnlyCollection<string> except, Side side, bool isAllowRule = false)
     {
-        var own = side.NodeAmongPods is { } node
+        var isV6 = side.OtherAddress.AddressFamily == AddressFamily.InterNetworkV6;
+        var own = side.NodeAmongPods is { } node && !(isAllowRule && except.Count == 0 && node.Gateway(isV6).Equals(side.OtherAddress))
             ? node.Addresses.Where(a => a.AddressFamily == side.OtherAddress.AddressFamily && Contains(block, a)).ToArray() : [];
         var excepting = except.Where(e => Contains(e, side.OtherAddress)).ToArray();
         return own.Length > 0

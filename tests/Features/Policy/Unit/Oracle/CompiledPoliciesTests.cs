@@ -4,7 +4,7 @@ namespace Fabric.Policy.Tests.Oracle;
 [Trait("Feature", "policies")]
 public sealed class CompiledPoliciesTests
 {
-    private const int Clusters = 350;
+    private const int Clusters = 550;
     private const int ConnectionsOfEach = 90;
 
     [Fact]

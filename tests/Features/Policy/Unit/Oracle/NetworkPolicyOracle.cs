@@ -62,7 +62,7 @@ internal static class NetworkPolicyOracle
         // ipBlock: the addresses in cidr that are in none of except.
         if (peer["ipBlock"] is { } block)
         {
-            return AddressBlock.Has(block.Text("cidr")!, [.. block.Items("except").Select(except => except.GetValue<string>())], side);
+            return AddressBlock.Has(block.Text("cidr")!, [.. block.Items("except").Select(except => except.GetValue<string>())], side, isAllowRule: true);
         }
         return side.Other is { Pod: var pod } && IsFor(policy, side.Other)
             // namespaceSelector: the pod's namespace by its labels; without one, only the policy's own.

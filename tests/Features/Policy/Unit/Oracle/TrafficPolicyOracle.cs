@@ -12,9 +12,9 @@ internal static class TrafficPolicyOracle
     public static Decision? Match(Side side, ApiObjects cluster) => (
         from policy in Selecting(side, cluster)
         from rule in policy["spec"].Items(side.Rules)
-        where rule[side.Peers] is null || rule.Items(side.Peers).Any(peer => IsPeer(peer, side, policy, cluster))
-        where rule["ports"] is null || rule.Items("ports").Any(port => IsPort(port, side))
         let isAllowed = rule.Text("action") != "Deny"
+        where rule[side.Peers] is null || rule.Items(side.Peers).Any(peer => IsPeer(peer, isAllowed, side, policy, cluster))
+        where rule["ports"] is null || rule.Items("ports").Any(port => IsPort(port, side))
         orderby isAllowed
         select new Decision(isAllowed, "TrafficPolicy", $"{policy.Key()}, {rule.GetPath()}", [rule])).FirstOrDefault();
 
@@ -38,11 +38,11 @@ internal static class TrafficPolicyOracle
         && LabelSelector.Selects(fields["podSelector"], pod.Labels())
         && (fields["serviceAccounts"] is null || fields.Items("serviceAccounts").Any(name => $"{name}" == pod["spec"].Text("serviceAccountName")));
 
-    private static bool IsPeer(JsonNode peer, Side side, JsonNode policy, ApiObjects cluster)
+    private static bool IsPeer(JsonNode peer, bool isAllowRule, Side side, JsonNode policy, ApiObjects cluster)
     {
         var node = side.NodeAmongPods ?? LabNode.All.FirstOrDefault(each => each.Addresses.Contains(side.OtherAddress));
         if (peer["ipBlock"] is { } block)
-            return AddressBlock.Has(block.Text("cidr")!, [.. block.Items("except").Select(except => $"{except}")], side);
+            return AddressBlock.Has(block.Text("cidr")!, [.. block.Items("except").Select(except => $"{except}")], side, isAllowRule);
         if (peer["nodeSelector"] is { } nodes)
             return cluster.Of("Node").Any(each => each.Name() == node?.Name && LabelSelector.Selects(nodes, each.Labels()));
         if (peer["apiServer"] is not null)
