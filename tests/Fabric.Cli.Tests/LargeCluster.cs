@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Text.Json;
 using Fabric.Agent.Endpoints;
+using Fabric.CommandLine.Sources;
 using Fabric.Entities;
 using Fabric.History;
 using Fabric.History.Tests;
@@ -45,7 +46,8 @@ public abstract class LargeCluster : IAsyncLifetime
             await JsonSerializer.SerializeAsync(context.Response.Body, new(s_start, Nodes[0], null, [.. members]), AdminJson.Default.MembersResult);
             return;
         }
-        if (RemoteRequestHandler.Parse(context.Request.Path) is not var (name, path))
+        var ownEvents = context.Request.Path == AdminPaths.Events;
+        if (RemoteRequestHandler.Parse(ownEvents ? AgentClient.ProxyPath(Nodes[0], AdminPaths.Events) : context.Request.Path) is not var (name, path))
         {
             context.Response.StatusCode = StatusCodes.Status404NotFound;
             return;

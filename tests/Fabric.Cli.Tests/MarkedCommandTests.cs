@@ -26,6 +26,8 @@ public sealed class MarkedCommandTests(MarkedJournals journals) : IClassFixture<
         ["why"] = ["10.244.1.11", "10.244.1.12", "--port", "22", "--no-confirm"],
         ["observe"] = ["--since", "2026-05-04"], ["policy suggest"] = ["-n", "default", "--since", "2026-05-04"],
         ["policy test"] = ["-f", Path.Combine(AppContext.BaseDirectory, "policy.yaml")],
+        ["what-if"] = ["-f", Path.Combine(AppContext.BaseDirectory, "policy.yaml")],
+        ["capture"] = ["-n", "default", "--duration", "1s", "--write", "/dev/null"],
         ["encryption report"] = ["--since", "2026-05-03"], ["encryption rotate"] = ["node-b"],
         ["node drain"] = ["node-b"], ["node undrain"] = ["node-b"], ["node remove"] = ["node-b"], ["cidr add"] = ["10.245.0.0/16"],
         ["network create"] = ["blue", "--subnet", "10.9.0.0/24"], ["network delete"] = ["blue"],
@@ -44,7 +46,7 @@ public sealed class MarkedCommandTests(MarkedJournals journals) : IClassFixture<
     [MemberData(nameof(Commands))]
     public async Task A_command_shows_a_marker_as_text(string name)
     {
-        await using var admin = await RunningAdmin.StartAsync();
+        await using var admin = await RunningAdmin.StartAsync(tellsJournal: name == "capture");
         admin.Node.Readiness = new Readiness(50, Marker.Text);
         admin.Node.Outcome = new OperationOutcome.Done(Marker.Text);
         string[] line = [.. name.Split(' '), .. s_arguments.GetValueOrDefault(name, [])];
