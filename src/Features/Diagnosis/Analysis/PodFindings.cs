@@ -46,6 +46,10 @@ internal sealed class PodFindings(IReadOnlyDictionary<NodeName, NodeEvidence> ev
 
     private static PodRecord? StateAt(List<PodRecord> states, DateTimeOffset time) => states.FindLast(state => state.At <= time);
 
+    /// <summary>The states that a pod had in a period or just before it. An earlier one, such as not being ready at its start, says nothing about it.</summary>
+    private static IEnumerable<PodRecord> StatesDuring(List<PodRecord> states, Period period) =>
+        states.Where((state, i) => state.At < period.To && !(period.From - states.ElementAtOrDefault(i + 1)?.At > Attempt.Tolerance));
+
     private static Finding? Terminating(Finding finding, List<PodRecord> states)
     {
         var first = finding.Failures[0];
@@ -134,7 +138,7 @@ internal sealed class PodFindings(IReadOnlyDictionary<NodeName, NodeEvidence> ev
         var owners = (from endpoint in UnreadyDuring(route, finding)
                       from pod in evidence.Values.SelectMany(node => node.Pods)
                           .Where(pod => pod.Addresses.Contains(endpoint.Address) && pod.Period.Overlaps(endpoint.Period)).TakeLast(1)
-                      let state = StatesOf(pod, 0).FindLast(state => state.At < finding.Period.To && Describe(state).Length > 0)
+                      let state = StatesDuring(StatesOf(pod, 0), finding.Period).LastOrDefault(state => Describe(state).Length > 0)
                       select (endpoint.Address, Pod: pod, State: state)).DistinctBy(owner => owner.Pod.Pod).ToList();
         var ended = owners.Select(owner => owner.State).FirstOrDefault(state => state is { IsTerminating: false, LastExit: { } exit }
             && (state.Problem is not null || finding.Period.Contains(exit.At, s_noticeTime)));

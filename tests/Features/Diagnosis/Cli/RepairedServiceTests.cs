@@ -41,6 +41,16 @@ public sealed class RepairedServiceTests : WorkloadIncidentTestBase
         Assert.Contains(remedy, await AskLaterAsync(), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task A_pod_that_was_unready_only_at_its_start_is_not_called_unready()
+    {
+        await RecordPodAsync(pod => pod with { IsUnready = true });
+        await RecordPodAsync(pod => pod);
+        await BreakAsync(DbService with { Selector = "app=sql" });
+
+        Assert.Contains("belongs to shop/db-0.\n", await AskLaterAsync(), StringComparison.Ordinal);
+    }
+
     private async Task BreakAsync(ServiceRecord service)
     {
         await RecordServiceAsync(DbService, Ready(Flow.Target));
