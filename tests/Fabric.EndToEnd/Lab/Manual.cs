@@ -129,6 +129,6 @@ public sealed partial class Manual
     [GeneratedRegex(@"\d\d:\d\d:\d\d(\.\d+)?|\b(\d+[ms])+$|\bnode(-[a-z]|\d+)\b|\b10\.(9[6-9]|1[01]\d)\.\d+\.\d+|(?<=:)3\d{4}(?=/)")]
     private static partial Regex Varying();
 
-    [GeneratedRegex(" +")]
+    [GeneratedRegex(@"[ \t]+")]
     private static partial Regex Space();
 }
