@@ -20,8 +20,8 @@ internal sealed record Finding(Cause Cause, string Reason, Period Period, Leg? L
 
     public ImmutableArray<string> Evidence { get; init; } = [];
 
-    /// <summary>The TCP ports on which a refusing pod listened instead.</summary>
-    public ImmutableArray<string> OpenPorts { get; init; } = [];
+    /// <summary>The TCP ports on which a refusing pod listened instead; null if its sockets were not read.</summary>
+    public ImmutableArray<string>? OpenPorts { get; init; }
 
     /// <summary>An inference, as a sentence. <see cref="Reason"/> and <see cref="Evidence"/> have only what was observed.</summary>
     public string? LikelyCause { get; init; }

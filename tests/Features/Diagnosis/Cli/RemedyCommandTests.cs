@@ -151,7 +151,7 @@ public sealed partial class RemedyCommandTests(RemedyCluster cluster) : Workload
 
     private async Task<string[]> RollOutAsync()
     {
-        await ReplaceServerAsync(NewRevision, 60);
+        await ReplaceServerAsync(NewRevision, 60, []);
         return s_viaService;
     }
 

@@ -38,6 +38,25 @@ public sealed class RolloutTests : WorkloadIncidentTestBase
         Assert.DoesNotContain("rollout", answer, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task Without_a_scan_of_its_sockets_the_server_is_not_said_to_be_down()
+    {
+        await ReplaceServerAsync(NewRevision, 60, listeners: null);
+
+        Assert.Contains("changed the port on which its server listens, or", (await AskAsync("deploy/web", "svc/db")).Stdout, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_DaemonSets_recreated_pod_is_no_rollout()
+    {
+        await ReplaceServerAsync("api-q8w2z", 60, [new(9090, ListenerScope.All)], formerPod: "api-k2x4v");
+
+        var answer = (await AskAsync("deploy/web", "svc/db")).Stdout;
+
+        Assert.Contains("nothing listens", answer, StringComparison.Ordinal);
+        Assert.DoesNotContain("rollout", answer, StringComparison.Ordinal);
+    }
+
     private async Task<string> ReplaceAndAskAsync(string pod, int ageSeconds, params Diagnosis.Listener[] listeners)
     {
         await ReplaceServerAsync(pod, ageSeconds, listeners);

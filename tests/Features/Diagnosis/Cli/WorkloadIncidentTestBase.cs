@@ -68,19 +68,21 @@ public abstract class WorkloadIncidentTestBase : RecordedIncidentTestBase
     });
 
     /// <summary>The Service's working endpoint, a pod of the Deployment api, is replaced by one that refuses connections.</summary>
-    private protected async Task ReplaceServerAsync(string pod, int ageSeconds, params Diagnosis.Listener[] listeners)
+    /// <param name="listeners">Null if the new pod's sockets were not read.</param>
+    private protected async Task ReplaceServerAsync(string pod, int ageSeconds, Diagnosis.Listener[]? listeners, string formerPod = FormerPod)
     {
-        var former = await StartAsync(NodeB, FormerPod);
+        var former = await StartAsync(NodeB, formerPod);
         await RecordServiceAsync(DbService, Ready(former));
         PassMinutes(1);
         Record(TrafficOutcome.Established, 3, Flow with { Target = former, Service = Flows.Service });
         PassMinutes(1);
         var successor = await StartAsync(NodeB, pod);
         await RecordServiceAsync(DbService, Ready(successor));
-        await NodeB.DetachAsync($"shop/{FormerPod}");
+        await NodeB.DetachAsync($"shop/{formerPod}");
         Clock.Pass(TimeSpan.FromSeconds(ageSeconds));
         Record(TrafficOutcome.Refused, 3, Flow with { Target = successor, Service = Flows.Service });
-        await RecordAsync(NodeB, EvidenceRecorded.Empty with { Scans = [new ListenerScan(Clock.Now, successor.Address, [.. listeners])] });
+        if (listeners is not null)
+            await RecordAsync(NodeB, EvidenceRecorded.Empty with { Scans = [new ListenerScan(Clock.Now, successor.Address, [.. listeners])] });
     }
 
     /// <summary>Records a state of db-0.</summary>
