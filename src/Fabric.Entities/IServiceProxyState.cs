@@ -10,4 +10,7 @@ public interface IServiceProxyState : IStateSlice
 
     /// <summary>Whether it has read the cluster's Services since the agent started.</summary>
     bool HasSynced { get; }
+
+    /// <summary>The endpoints of the API server's Service.</summary>
+    IEnumerable<(IpAddress Address, ushort Port)> ApiServers { get; }
 }

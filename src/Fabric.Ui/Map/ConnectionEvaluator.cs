@@ -9,7 +9,7 @@ namespace Fabric.Ui.Map;
 /// <remarks>Few nodes' policies change between two steps of dragging the timeline, so verdicts are cached. Not thread-safe.</remarks>
 internal sealed class ConnectionEvaluator
 {
-    private readonly Dictionary<NodeName, (PolicyEvaluator Policies, ServiceEvaluator Evaluator)> _evaluators = [];
+    private readonly Dictionary<NodeName, PolicyEvaluator> _evaluators = [];
     private readonly Dictionary<(ConnectionTuple, NetworkName?), (PolicyState? Egress, PolicyState? Ingress, PolicyVerdict? Denial)> _verdicts = [];
 
     /// <param name="nodes">The state of each pod's node, keyed by pod name.</param>
@@ -38,16 +38,12 @@ internal sealed class ConnectionEvaluator
             && EvaluatorOf(state, connection.Domains).Evaluate(policies, direction, connection.Connection) is { IsAllowed: false } verdict ? verdict : null;
     }
 
-    private ServiceEvaluator EvaluatorOf(NodeState state, IEnumerable<string> domains)
+    private PolicyEvaluator EvaluatorOf(NodeState state, IEnumerable<string> domains)
     {
         var node = state.Agent!.Node;
-        if (!_evaluators.TryGetValue(node, out var cached) || !ReferenceEquals(cached.Policies.State, state.Policies))
-        {
-            var policies = new PolicyEvaluator(state.Policies);
-            _evaluators[node] = cached = (policies, new ServiceEvaluator(policies, state.Bridge.Configured));
-        }
-
-        cached.Policies.NamesOf = _ => domains;
-        return cached.Evaluator;
+        if (!_evaluators.TryGetValue(node, out var evaluator) || !ReferenceEquals(evaluator.State, state.Policies))
+            _evaluators[node] = evaluator = new PolicyEvaluator(state.Policies);
+        (evaluator.NamesOf, evaluator.Cluster) = (_ => domains, evaluator.Cluster.Update(state));
+        return evaluator;
     }
 }

@@ -50,6 +50,9 @@ public sealed class ServiceState : IServiceProxyState
     /// <summary>All frontends, sorted by id.</summary>
     public IEnumerable<ServiceFrontend> Frontends => _pages.Where(page => page is not null).SelectMany(page => page!).OfType<ServiceFrontend>();
 
+    IEnumerable<(IpAddress Address, ushort Port)> IServiceProxyState.ApiServers =>
+        Frontends.Where(f => (f.Namespace, f.Name) is ("default", "kubernetes")).SelectMany(f => f.Endpoints).Select(e => (e.Address, e.Port));
+
     // It has its own journal, because endpoints change constantly. A reader of both journals adds it to the node's state.
     (string Name, JsonTypeInfo Type)? IStateSlice.SnapshotProperty => null;
 

@@ -97,8 +97,6 @@ internal sealed class PolicyRemedies(Func<NodeName?, string?, PodInfo?> labelsOf
         var (verdict, advice) = (dropped.PolicyVerdict!, dropped.Explanation!.Remedy ?? "");
         var (pod, isIngress) = (labelsOf(dropped.Node.Name, verdict.Pod.Key), verdict.Direction == PolicyDirection.Ingress);
         var address = isIngress ? verdict.Connection.Source : verdict.Connection.Target;
-        if (leg is null && verdict.Outcome == PolicyOutcome.NoRule && new PolicyEvaluator(dropped.Node.State.Policies).LoadBalancers.Contains(address))
-            return ForLoadBalancer(route, verdict, pod);
         // Another feature has more specific advice, for example for a domain name.
         if (advice != verdict.Remedy)
             return new Step(advice);
@@ -118,17 +116,6 @@ internal sealed class PolicyRemedies(Func<NodeName?, string?, PodInfo?> labelsOf
             return new Step(exception, Edit: EditCommand(verdict.Rule!.Policy));
         return new Step(PolicyRemedy.ForPeer(verdict, peer) ?? "", ManifestOf(verdict, pod, peer, Workloads.FromPodName($"{peerEnd}")),
             Warning: PolicyRemedy.WarningFor(peer));
-    }
-
-    /// <summary>Allows a LoadBalancer Service by its pod selector, because with kube-proxy a rule must match all endpoints.</summary>
-    private static Step ForLoadBalancer(ClientRoute route, PolicyVerdict verdict, PodInfo? pod)
-    {
-        var (advice, service) = (PolicyRemedy.ForLoadBalancer(verdict), route.Service?.Versions[^1].Service);
-        var ports = route.Legs.Where(leg => leg.Period.IsOpen).Select(leg => leg.Port).Distinct().ToList();
-        if (pod is null || service?.Selector is not { } selector || ports is not [var port])
-            return new Step(advice);
-        var endpoints = new PodInfo(service.Namespace, service.Name, Workloads.ParseSelector(selector), [], []);
-        return new Step(advice, ManifestOf(verdict with { Connection = verdict.Connection with { Port = port } }, pod, endpoints, service.Key));
     }
 
     /// <returns>The lines; null if no further policy can allow the connection.</returns>

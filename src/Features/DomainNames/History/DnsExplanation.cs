@@ -8,29 +8,31 @@ namespace Fabric.DomainNames;
 
 /// <summary>Explains how a pod's DNS answers affect the verdict on a traced connection.</summary>
 /// <param name="Verdict">The verdict of the pod's egress policies; null if none selects it.</param>
-/// <param name="Answers">The pod's answers with the target's address or its LoadBalancer IPs, the newest first.</param>
+/// <param name="Answers">The pod's answers with the target's address, the newest first.</param>
 internal sealed record DnsExplanation(PastNode Node, AttachmentId Pod, ConnectionTuple Connection, PolicyVerdict? Verdict, ImmutableArray<DnsAnswer> Answers)
 {
     private const int MaxOtherNames = 5;
 
     /// <summary>How to allow the connection; null if domain names are irrelevant to it.</summary>
-    public string? Remedy => Answers.FirstOrDefault(WouldAllow) switch
+    public string? Remedy => IsTargetInCluster ? null : Answers.FirstOrDefault(WouldAllow) switch
     {
         { Status: DnsAnswerStatus.Expired } => "if the client caches addresses longer than their TTL, raise --dns-grace-period",
         { Status: DnsAnswerStatus.Untrusted, Resolver: var resolver } => $"let the pod use the cluster's DNS, or add {resolver} to --dns-resolvers",
-        _ when Answers.FirstOrDefault(a => a.Key.IsTrusted) is { } trusted && VerdictFor(trusted) is { IsAllowed: false } denial =>
+        _ when Answers.FirstOrDefault(a => a.Key.IsTrusted) is { } trusted && Verdict is { IsAllowed: false } denial =>
             PolicyRemedy.ForDomains(denial, [trusted.Name]) is var remedy && OtherNames(trusted) is { } others && remedy is not null
                 ? $"{remedy}, or instead of {trusted.Name} the name that the client uses: it also resolved {others} to this address" : remedy,
         _ => WouldAllow(_ => Patterns)
             ? "the pod must resolve an allowed name before it connects, or allow only this address and port by an ipBlock" : null,
     };
 
+    private bool IsTargetInCluster => ClusterAddresses.None.Update(Node.State).Contains(Connection.Target);
+
     /// <summary>The names in the pod's rules.</summary>
     private IEnumerable<string> Patterns => Verdict?.Pod.Rules.Select(r => Node.State.Policies.Rules.GetValueOrDefault(r.Rule)?.Domain).OfType<string>() ?? [];
 
     /// <returns>Null if the connection is not from a pod of this node, or is to a pod whose name was not resolved.</returns>
     public static DnsExplanation? Of(PastNode node, TracedEndpoints ends) =>
-        ends.Source is { } pod && AnswersFor(node, pod, ends.Connection) is var answers && (ends.Target is null || !answers.IsEmpty)
+        ends.Source is { } pod && node.State.Dns.Find(pod, ends.Connection.Target).ToImmutableArray() is var answers && (ends.Target is null || !answers.IsEmpty)
             ? new DnsExplanation(node, pod, ends.Connection, ends.EvaluatePolicies(node.State, PolicyDirection.Egress),
                 [.. answers.OrderByDescending(a => a.At)])
             : null;
@@ -45,17 +47,12 @@ internal sealed record DnsExplanation(PastNode Node, AttachmentId Pod, Connectio
         if (Verdict is not { IsAllowed: false } || !Patterns.Any())
             return Answers.FirstOrDefault(a => a.Key.IsTrusted) is { } trusted ? DescribeAnswer(trusted, at) : null;
 
+        if (IsTargetInCluster)
+            return Answers.IsEmpty ? null : $"a domain name allows no pod or node of the cluster: {DescribeAnswer(Answers[0], at)}";
         return Answers.IsEmpty
             ? await DescribeRemovedAnswerAsync(history, at, cancellationToken)
             : DescribeDenial(Answers.FirstOrDefault(WouldAllow) ?? Answers[0], at);
     }
-
-    /// <summary>The addresses by whose names a rule may allow a connection.</summary>
-    public static IEnumerable<IpAddress> AddressesOf(PastNode node, ConnectionTuple connection) =>
-        TuplesBeforeAndAfterNat(node, connection).Select(c => c.Target).Distinct();
-
-    private static ImmutableArray<DnsAnswer> AnswersFor(PastNode node, AttachmentId pod, ConnectionTuple connection) =>
-        [.. AddressesOf(node, connection).SelectMany(address => node.State.Dns.Find(pod, address))];
 
     /// <summary>A packet does not tell which of an address's names the client meant.</summary>
     /// <returns>Null if there is no other.</returns>
@@ -72,7 +69,7 @@ internal sealed record DnsExplanation(PastNode Node, AttachmentId Pod, Connectio
     {
         if (!WouldAllow(answer) || answer.Status == DnsAnswerStatus.Valid)
         {
-            return VerdictFor(answer) switch
+            return Verdict switch
             {
                 { Outcome: PolicyOutcome.NoRule } denial => $"no rule allows {answer.Name} on {denial.Connection.Service}: {DescribeAnswer(answer, at)}",
                 { Outcome: PolicyOutcome.Denied } denial => $"the name {answer.Name} is {denial.Reason}: {DescribeAnswer(answer, at)}",
@@ -85,21 +82,10 @@ internal sealed record DnsExplanation(PastNode Node, AttachmentId Pod, Connectio
         return $"the answer had expired {when}, so only existing connections are allowed: {DescribeAnswer(answer, at)}";
     }
 
-    /// <summary>The verdict that explains a denial for this answer.</summary>
-    /// <remarks>If no rule allows a LoadBalancer's endpoint, the reason lies with the address and port that the pod connected to.</remarks>
-    private PolicyVerdict? VerdictFor(DnsAnswer answer) => Verdict is { Outcome: PolicyOutcome.NoRule } && answer.Address != Connection.Target
-        ? new PolicyEvaluator(Node.State.Policies)
-            .Evaluate(Verdict.Pod, PolicyDirection.Egress, TuplesBeforeAndAfterNat(Node, Connection).First(c => c.Target == answer.Address))
-        : Verdict;
-
-    private static IEnumerable<ConnectionTuple> TuplesBeforeAndAfterNat(PastNode node, ConnectionTuple connection) =>
-        LoadBalancerIndex.Empty.Update(node.State.Policies).OriginsOf(connection).Prepend(connection);
-
     private bool WouldAllow(DnsAnswer answer) => WouldAllow(c => c.Target == answer.Address ? answer.Names : []);
 
     private bool WouldAllow(Func<ConnectionTuple, IEnumerable<string>> namesOf) => Verdict is { IsAllowed: false }
-        && new ServiceEvaluator(new PolicyEvaluator(Node.State.Policies) { NamesOf = namesOf }, Node.State.Bridge.Configured)
-            .Evaluate(Verdict.Pod, PolicyDirection.Egress, Connection).IsAllowed;
+        && new PolicyEvaluator(Node.State.Policies) { NamesOf = namesOf }.Evaluate(Verdict.Pod, PolicyDirection.Egress, Connection).IsAllowed;
 
     /// <summary>Searches the journal for an answer that is no longer in the state.</summary>
     private async Task<string> DescribeRemovedAnswerAsync(NodeHistory history, DateTimeOffset at, CancellationToken cancellationToken)

@@ -17,16 +17,16 @@ internal sealed class DnsTrace : ITraceStep
             return [];
 
         var all = DomainClauses.FromFlows(recorded.All, state.Policies);
-        var policies = new PolicyEvaluator(state.Policies);
+        // The releases that had these sets let names allow the cluster's addresses too.
+        var cluster = state.Policies.Sets.Keys.Any(ServiceSets.IsServiceSet) ? ClusterAddresses.None : ClusterAddresses.None.Update(state);
         return state.Dns.Pods.Where(pod => state.Ports.GetValueOrDefault(pod.Key) is { IsDesired: true }).SelectMany(pod => FlowsOf(pod.Key, pod.Value));
 
         IEnumerable<Flow> FlowsOf(AttachmentId attachment, PodAnswers answers)
         {
             var clauses = DomainClauses.ForPod(answers.Pod, state.Policies, all);
             var flows = new AddressFlows([.. state.Ports[attachment].Addresses.Select(a => a.Address)],
-                (address, status) => answers.Find(address).Where(a => a.Status == status).SelectMany(clauses.Matching));
-            return answers.ByAddress.Keys.SelectMany(address => flows.ForAddress(address))
-                .Concat(flows.ForEndpoints(policies.LoadBalancers, policies, answers.Pod));
+                (address, status) => answers.Find(address).Where(a => a.Status == status).SelectMany(clauses.Matching), cluster);
+            return answers.ByAddress.Keys.SelectMany(address => flows.ForAddress(address));
         }
     }
 
@@ -61,7 +61,7 @@ internal sealed class DnsTrace : ITraceStep
     public bool IsAffectedBy(IEvent e, PastNode before, PastNode after, Exchange last, PacketQuery query) =>
         e is DnsAnswersChanged change && last.Ends is { Source: { } source } ends
         && (change.Gone.Contains(source)
-            || change.Pods.Any(pod => pod.Attachment == source && DnsExplanation.AddressesOf(after, ends.Connection).Any(pod.ContainsAddress)));
+            || change.Pods.Any(pod => pod.Attachment == source && pod.ContainsAddress(ends.Connection.Target)));
 
     /// <summary>The DNS answers that changed a verdict. One event has many answers, so the cause names only those of the packet.</summary>
     public CauseChain? CauseOf(VerdictFlip flip)
@@ -70,11 +70,11 @@ internal sealed class DnsTrace : ITraceStep
             return null;
 
         var pods = change.Pods.Where(pod => pod.Attachment == ends.Source).ToArray();
-        var targets = flip.After.Packet is { Hops: [{ Node: var node }, ..] } ? DnsExplanation.AddressesOf(node, ends.Connection) : [ends.Connection.Target];
+        var target = ends.Connection.Target;
         string[] facts =
         [
-            .. pods.SelectMany(pod => pod.Set).Where(answer => targets.Contains(answer.Address)).Select(answer => $"{answer}"),
-            .. pods.SelectMany(pod => pod.Evicted).Where(key => targets.Contains(key.Address)).Select(key => $"{key.Address} for {key.Name} was evicted"),
+            .. pods.SelectMany(pod => pod.Set).Where(answer => answer.Address == target).Select(answer => $"{answer}"),
+            .. pods.SelectMany(pod => pod.Evicted).Where(key => key.Address == target).Select(key => $"{key.Address} for {key.Name} was evicted"),
         ];
         var link = CauseLink.Of(flip.Event);
         return new CauseChain([facts.Length == 0 ? link : link with { Text = string.Join("; ", facts) }], null);

@@ -12,7 +12,6 @@ internal sealed class FlowVerdicts
 
     // The evaluator caches the peer sets that it has indexed.
     private PolicyEvaluator _evaluator = new(PolicyState.Empty);
-    private ServiceEvaluator _services = new(new PolicyEvaluator(PolicyState.Empty), []);
     private AuditedPolicies _audited = AuditedPolicies.None;
     private DnsIndex _dns = new(DnsState.Empty, NodeState.Initial);
     private object? _ports;
@@ -21,9 +20,10 @@ internal sealed class FlowVerdicts
     {
         if (!ReferenceEquals(dns, _dns.State) || !ReferenceEquals(state.Ports, _ports))
             (_dns, _ports) = (new DnsIndex(dns, state), state.Ports);
+        var cluster = _evaluator.Cluster.Update(state);
         if (!ReferenceEquals(_evaluator.State, state.Policies))
             _evaluator = new PolicyEvaluator(state.Policies);
-        (_services, _audited) = (new ServiceEvaluator(_evaluator, state.Bridge.Configured), audited);
+        (_evaluator.Cluster, _audited) = (cluster, audited);
     }
 
     /// <summary>Adds the target's domain names from the source pod's DNS answers. A name that the pod's rules allow comes first.</summary>
@@ -50,8 +50,7 @@ internal sealed class FlowVerdicts
         if (Evaluate(pod, network, direction, connection, null) is not { Verdict: TrafficVerdict.Denied } denial)
             return s_unexplained;
 
-        var answers = network is null && direction == PolicyDirection.Egress
-            ? _evaluator.LoadBalancers.OriginsOf(connection).Prepend(connection).SelectMany(c => _dns.Find(pod, c.Target)) : [];
+        var answers = network is null && direction == PolicyDirection.Egress ? _dns.Find(pod, connection.Target) : [];
         return answers.FirstOrDefault(answer => Allows(pod, connection, answer)) switch
         {
             { Status: DnsAnswerStatus.Expired } answer => denial with { Reason = $"the DNS answer for {answer.Name} had expired" },
@@ -74,10 +73,10 @@ internal sealed class FlowVerdicts
         if (pod is not { Namespace: { } ns, Pod: { } name } || connection.Source.Bits == 0 || connection.Target.Bits == 0)
             return null;
         var key = PodPolicies.KeyOf(ns, name, network);
-        var enforced = _evaluator.State.Pods.GetValueOrDefault(key) is { } policies ? _services.Evaluate(policies, direction, connection) : null;
+        var enforced = _evaluator.State.Pods.GetValueOrDefault(key) is { } policies ? _evaluator.Evaluate(policies, direction, connection) : null;
         if (enforced is { IsAllowed: false })
             return Describe(TrafficVerdict.Denied, enforced);
-        var audited = _audited.Pods.GetValueOrDefault(key) is { } staged ? _services.Evaluate(staged, direction, connection) : null;
+        var audited = _audited.Pods.GetValueOrDefault(key) is { } staged ? _evaluator.Evaluate(staged, direction, connection) : null;
         return audited is { IsAllowed: false } ? Describe(TrafficVerdict.Audit, audited)
             : (audited ?? enforced) is { Outcome: PolicyOutcome.Accepted } accepted ? Describe(TrafficVerdict.Allowed, accepted) : null;
     }

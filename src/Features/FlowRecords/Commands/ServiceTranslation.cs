@@ -21,7 +21,7 @@ internal sealed record ServiceTranslation(ImmutableArray<IpAddress> Gateways)
     /// <summary>Whether the client used the Service of the API server. With kube-proxy, a node may know only the Service's address.</summary>
     public bool IsToApiService(TrafficFlow flow) => flow is { Service: { } service, Protocol: PortRange.Tcp, HasEndpoint: true }
         && (service.Name == $"{ApiServerService.Namespace}/{ApiServerService.Name}"
-            || service.Name is null && ServiceCidrs.Any(cidr => ApiServerService.In(cidr).Block.Network == service.Address));
+            || service.Name is null && ServiceCidrs.Any(cidr => ApiServerService.AddressIn(cidr) == service.Address));
 
     /// <summary>Whether the client was masqueraded like an external one, or will be once it arrives at a node without the endpoint.</summary>
     public bool MayMasquerade(TrafficFlow flow) => Gateways.Contains(flow.TranslatedSource ?? flow.Source.Address)

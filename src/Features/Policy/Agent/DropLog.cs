@@ -108,7 +108,7 @@ internal sealed class DropLog(Func<NodeState> getState, TimeProvider time, ILogg
         // An evaluator caches the address sets that it has indexed.
         if (_evaluator is not { } evaluator || !ReferenceEquals(evaluator.State, state.Policies))
             _evaluator = evaluator = (state.Policies, new PolicyEvaluator(state.Policies));
-        return new ServiceEvaluator(evaluator.Evaluator, state.Bridge.Configured).Evaluate(policies, key.Direction, key.Connection);
+        return evaluator.Evaluator.Evaluate(policies, key.Direction, key.Connection);
     }
 
     private async Task<string> NameOfAsync(IpAddress address, uint vni, CancellationToken cancellationToken)

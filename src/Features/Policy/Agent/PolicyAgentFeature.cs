@@ -34,7 +34,7 @@ public sealed class PolicyAgentFeature : AgentFeature
     {
         services.AddPart<ListeningPortWatch>().AddPodNames();
         if (Enforces(options))
-            services.AddSingleton<IPolicyView>(s => s.GetRequiredService<PolicyFollower>());
+            services.AddSingleton<IPolicyView>(s => s.GetRequiredService<PolicyFollower>()).AddPart<HostTranslationScanner>();
         if (Enforces(options) && options.Policy.LoggedDrops != LoggedDrops.Off)
             services.AddDropLog();
     }

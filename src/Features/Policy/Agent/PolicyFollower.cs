@@ -44,7 +44,6 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
     private readonly PolicyObjects _objects;
     private readonly UpgradeGate _gate;
     private readonly PolicyFaultReporter _faults;
-    private readonly ServiceCidrCheck _serviceCidrCheck;
     private readonly SliceWriter<PolicyState, PoliciesChanged> _journal;
     private readonly WatchedPeers _watched;
     private readonly SharedPeers _peers;
@@ -68,11 +67,9 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
         _loggedDrops = options.Policy.LoggedDrops;
         _journal = CreateWriter(host, projection, node);
         _faults = new PolicyFaultReporter(api, node, () => IsLeader(), queues, loggers.CreateLogger<PolicyFaultReporter>());
-        _serviceCidrCheck = new ServiceCidrCheck(api, options.ServiceCidrs, time, loggers.CreateLogger<ServiceCidrCheck>(), jitter);
         _gate = new UpgradeGate(() => projection.Journal.Level, OnChanged, time);
         _objects = new PolicyObjects(api, time, loggers.CreateLogger<PolicyObjects>(), jitter, _gate.OnChanged, OnChanged, OnChanged);
         _watched = new WatchedPeers(api, node, time, loggers.CreateLogger<WatchedPeers>(), jitter);
-        _watched.SetClusterCidrs(options.ClusterCidrs);
         _peers = new SharedPeers(_watched, peerSource, () => IsLeader(), time, loggers.CreateLogger<SharedPeers>(), jitter)
         {
             Changed = OnChanged,
@@ -164,7 +161,7 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
         {
             await TaskGroup.RunAsync(token =>
                 [
-                    _objects.RunAsync(_queue.Add, token), _peers.RunAsync(token), _faults.RunAsync(token), _serviceCidrCheck.RunAsync(token),
+                    _objects.RunAsync(_queue.Add, token), _peers.RunAsync(token), _faults.RunAsync(token), 
                     _knownPods.CacheChanged.SubscribeAsync(_queue.Add, token), _admission.FetchUnknownPodsAsync(_knownPods, _queue.Add, token),
                     _gate.RunAsync(RequestFinalization, token), _queue.RunAsync(ReconcileAsync, token),
                 ], cancellationToken);
@@ -212,27 +209,6 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
             yield return $"policies can't be updated, so the last known ones stay in effect: {apiFault}";
         if (_queue.Failure is { } failure)
             yield return $"{JournalProblem}: {failure.Message}";
-        if (_serviceCidrCheck.Fault is { } cidrFault)
-            yield return cidrFault;
-        if (ServiceListFault is { } listFault)
-            yield return listFault;
-    }
-
-    /// <summary>Why the list of Services with endpoints outside the pod network is unknown or may be stale, or null.</summary>
-    private string? ServiceListFault
-    {
-        get
-        {
-            var isKnown = _journal.State.Sets.ContainsKey(ServiceSets.NonPodServices);
-            if (!_policies.FollowedSelectors.Contains(PeerSelector.NonPodServices) || isKnown && !_peers.AreServicesForbidden)
-                return null;
-            return (isKnown
-                    ? "the list of Services with endpoints outside the pod network may be stale, "
-                    : "isolated pods reach every Service that has endpoints outside the pod network, ")
-                + (_peers.AreServicesForbidden
-                    ? $"because {WatchedPeers.ServicesForbiddenMessage}"
-                    : "because no agent has reported these Services yet");
-        }
     }
 
     private void OnChanged(PolicyRef policy, PolicySummary? summary)
@@ -292,11 +268,9 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
     {
         var (before, now) = (_lastState, _projection.State);
         _lastState = now;
-        if (now.Bridge.Configured is { } bridge && !ReferenceEquals(bridge, before.Bridge.Configured))
-            _watched.SetClusterCidrs(bridge.ClusterCidrs);
         if (PeerNodes.DescribeChange(before, now) is not { } reason)
             return;
-        var (nodes, podNetwork) = (PeerNodes.Of(now), PeerNodes.PodNetworkOf(now));
+        var (nodes, podNetwork) = (PeerNodes.Of(now), ClusterAddresses.PodNetworkOf(now));
         EnqueueChange(new(reason), policies => policies.SetNodes(nodes, podNetwork));
     }
 

@@ -5,7 +5,7 @@ using Fabric.Messages;
 namespace Fabric.Policy;
 
 /// <summary>Evaluates network policies with the same result as the bridge's flows, and reports which rule decided and which nearly matched.</summary>
-/// <remarks>Evaluates connections between a pod and any peer except the pod's own node, which policies never block. Not thread-safe.</remarks>
+/// <remarks>It does not know that a node's connections to its own pods are exempt. Not thread-safe.</remarks>
 public sealed class PolicyEvaluator(PolicyState state)
 {
     private const int MaxNearMisses = 3;
@@ -14,10 +14,11 @@ public sealed class PolicyEvaluator(PolicyState state)
 
     public PolicyState State => state;
 
-    public LoadBalancerIndex LoadBalancers => field ??= LoadBalancerIndex.Empty.Update(state);
-
     /// <summary>The domain names of a connection's target. Without it, rules with domain names match nothing.</summary>
     public Func<ConnectionTuple, IEnumerable<string>>? NamesOf { get; set; }
+
+    /// <summary>The targets that no domain name allows.</summary>
+    public ClusterAddresses Cluster { get; set; } = ClusterAddresses.None;
 
     /// <summary>Supplies a set's members at one address, for peers that the state's sets don't have. It returns null to leave a set to the state.</summary>
     public Func<string, IpAddress, IEnumerable<PolicyPeer>?>? MembersAt { get; init; }
@@ -25,6 +26,7 @@ public sealed class PolicyEvaluator(PolicyState state)
     /// <summary>Evaluates new connections as a node does, with the names that its pods have resolved.</summary>
     public static PolicyEvaluator Of(NodeState node) => new(node.Policies)
     {
+        Cluster = ClusterAddresses.None.Update(node),
         NamesOf = connection => InstalledFeatures.Of<IResolvedNames>().SelectMany(feature => feature.NamesOf(node, connection)),
     };
 
@@ -32,8 +34,6 @@ public sealed class PolicyEvaluator(PolicyState state)
     public PolicyVerdict Evaluate(PodPolicies pod, PolicyDirection direction, ConnectionTuple connection)
     {
         var (outcome, rule) = Decide(pod, direction, connection);
-        if (outcome == PolicyOutcome.NoRule && direction == PolicyDirection.Egress && FindLoadBalancerDenial(pod, connection) is { } denied)
-            return denied;
         var verdict = new PolicyVerdict(pod, direction, connection, outcome, rule, []);
         return outcome != PolicyOutcome.NoRule ? verdict : verdict with
         {
@@ -59,26 +59,11 @@ public sealed class PolicyEvaluator(PolicyState state)
             : (PolicyOutcome.NotSelected, null);
     }
 
-    /// <summary>Whether evaluation reaches an egress rule for a LoadBalancer IP and port. An earlier rule for that address may prevent it.</summary>
-    public bool IsReached(PolicyRule rule, PodPolicies pod, PolicyPeer service) => IsReached(rule, FindAdminAddressRule(pod, service));
-
-    /// <summary>The first egress rule of the tier Admin that matches an address and port without a domain name.</summary>
-    internal PolicyRule? FindAdminAddressRule(PodPolicies pod, PolicyPeer target) =>
-        FindAdminAddressRule(RulesOf(pod, PolicyDirection.Egress), ServiceEvaluator.ConnectionTo(default, target));
-
     /// <summary>Whether a rule before the given one accepts an egress connection, or would if its target had the rule's domain name.</summary>
     /// <param name="denying">Null if no rule denies it.</param>
     public bool MayAcceptBefore(PolicyRule? denying, PodPolicies pod, ConnectionTuple connection) => RulesOf(pod, PolicyDirection.Egress).Any(r =>
         r.Rule.Action == PolicyAction.Accept && (denying is null || r.Rule.Tier < denying.Tier || r.Rule.Tier == denying.Tier && r.Rule.Order < denying.Order)
         && MatchesPort(r.Rule, r.Applied, connection) && (r.Rule.Domain is not null || MatchesPeer(r.Rule, connection, anyPort: false)));
-
-    /// <summary>Finds an Admin Deny for a LoadBalancer IP that the pod has resolved. It keeps domain rules from allowing that IP's endpoints.</summary>
-    private PolicyVerdict? FindLoadBalancerDenial(PodPolicies pod, ConnectionTuple connection) => NamesOf is not { } namesOf ? null : (
-        from origin in LoadBalancers.OriginsOf(connection)
-        where namesOf(origin).Any()
-        let rule = FindAdminAddressRule(RulesOf(pod, PolicyDirection.Egress), origin)
-        where rule is { Action: PolicyAction.Deny }
-        select new PolicyVerdict(pod, PolicyDirection.Egress, origin, PolicyOutcome.Denied, rule, [])).FirstOrDefault();
 
     private static PolicyOutcome OutcomeOf(PolicyRule rule) => rule.Action == PolicyAction.Deny ? PolicyOutcome.Denied : PolicyOutcome.Accepted;
 
@@ -103,23 +88,10 @@ public sealed class PolicyEvaluator(PolicyState state)
     };
 
     private PolicyRule? FirstMatch(ImmutableArray<(PolicyRule Rule, AppliedRule Applied)> rules, PolicyTier tier, ConnectionTuple connection) =>
-        rules.FirstOrDefault(r => r.Rule.Tier == tier && (Matches(r.Rule, r.Applied, connection)
-            || OriginsFor(r.Rule, connection)
-                .Any(origin => Matches(r.Rule, r.Applied, origin) && IsReached(r.Rule, FindAdminAddressRule(rules, origin))))).Rule;
+        rules.FirstOrDefault(r => r.Rule.Tier == tier && Matches(r.Rule, r.Applied, connection)).Rule;
 
     private bool Matches(PolicyRule rule, AppliedRule applied, ConnectionTuple connection) =>
         MatchesPort(rule, applied, connection) && MatchesPeer(rule, connection, anyPort: false);
-
-    /// <summary>For a rule with a domain name: the connections to LoadBalancer IPs that may have been translated to the given one.</summary>
-    private IEnumerable<ConnectionTuple> OriginsFor(PolicyRule rule, ConnectionTuple connection) =>
-        rule.Domain is not null && NamesOf is not null ? LoadBalancers.OriginsOf(connection) : [];
-
-    private PolicyRule? FindAdminAddressRule(ImmutableArray<(PolicyRule Rule, AppliedRule Applied)> rules, ConnectionTuple connection) =>
-        rules.FirstOrDefault(r => r.Rule is { Tier: PolicyTier.Admin, Domain: null } && Matches(r.Rule, r.Applied, connection)).Rule;
-
-    /// <summary>Whether evaluation reaches a rule, given the first Admin-tier rule that matches the same address; null if there is none.</summary>
-    private static bool IsReached(PolicyRule rule, PolicyRule? admin) => admin is null or { Action: PolicyAction.Accept }
-        || (rule.Tier == PolicyTier.Admin ? rule.Order < admin.Order : admin.Action == PolicyAction.Pass);
 
     private static bool MatchesPort(PolicyRule rule, AppliedRule applied, ConnectionTuple connection) =>
         applied.Port?.Contains(connection.Protocol, connection.Port) != false && rule switch
@@ -133,7 +105,7 @@ public sealed class PolicyEvaluator(PolicyState state)
     private bool MatchesPeer(PolicyRule rule, ConnectionTuple connection, bool anyPort)
     {
         if (rule.Domain is { } pattern)
-            return NamesOf?.Invoke(connection).Any(name => DomainPattern.Matches(pattern, name)) == true;
+            return !Cluster.Contains(connection.Target) && NamesOf?.Invoke(connection).Any(name => DomainPattern.Matches(pattern, name)) == true;
         if (rule.Peers is not { } names)
             return true;
         var other = rule.Direction == PolicyDirection.Ingress ? connection.Source : connection.Target;

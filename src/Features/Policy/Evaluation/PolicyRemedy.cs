@@ -40,7 +40,7 @@ public static class PolicyRemedy
     /// <param name="peer">Null if the peer is not a pod.</param>
     public static string? ForPeer(PolicyVerdict verdict, PodInfo? peer)
     {
-        if (!NeedsRule(verdict) || verdict.Service is not null)
+        if (!NeedsRule(verdict))
             return For(verdict);
         return RuleFor(verdict, peer) is { } rule
             ? $"{AddRule(verdict, rule)}{(WarningFor(peer) is { } warning ? $" ({warning})" : "")}"
@@ -79,11 +79,6 @@ public static class PolicyRemedy
             ? $"add {entries} to the annotation {PolicyReader.EgressDomains} of {DescribePolicy(verdict)}"
             : For(verdict);
     }
-
-    /// <summary>The remedy for a LoadBalancer IP of this cluster. Whether a rule for the address itself matches depends on the Service proxy.</summary>
-    public static string ForLoadBalancer(PolicyVerdict verdict) =>
-        $"add a separate rule with the selector and target port of the Service at {verdict.Connection.Target} "
-        + $"port {verdict.Connection.Port} to {DescribePolicy(verdict)}";
 
     /// <summary>An entry of the annotation <see cref="PolicyReader.EgressDomains"/>.</summary>
     public static string DomainEntry(string name, byte protocol, ushort port) =>

@@ -46,9 +46,7 @@ internal sealed class PolicyCauses(NodeHistory history)
 
         bool IsRelevant(PoliciesChanged change) => change.Pods.Any(p => p.Key == verdict.Pod.Key)
             || change.Rules.Any(r => rules.Contains(r.Id))
-            || change.Sets.Any(s => (sets.Contains(s.Set) || IsEndpointSet(s.Set)) && s.Added.Concat(s.Removed).Any(p => p.Block.Contains(peer)));
-
-        bool IsEndpointSet(string set) => verdict.Service is { } service && ServiceSets.ServiceOf(set)?.Block.Contains(service.Target) == true;
+            || change.Sets.Any(s => sets.Contains(s.Set) && s.Added.Concat(s.Removed).Any(p => p.Block.Contains(peer)));
     }
 
     /// <summary>Whether one of a batch's objects has a part in the verdict's change.</summary>
@@ -63,7 +61,7 @@ internal sealed class PolicyCauses(NodeHistory history)
                 || hasIsolated && isAboutPod && verdict.IsolatingPolicies.Contains(policy);
         }
         return isAboutPod || cause.Sets.Any(set => set.Added.Concat(set.Removed).Any(member => member.Block.Contains(peer))
-            && (ServiceSets.IsServiceSet(set.Set) || deciding.Any(rule => rule.UsedSets.Contains(set.Set))));
+            && deciding.Any(rule => rule.UsedSets.Contains(set.Set)));
     }
 
     /// <summary>Whether the connection was blocked for the same reason before an event, in which case the event changed something unrelated.</summary>
@@ -87,8 +85,7 @@ internal sealed class PolicyCauses(NodeHistory history)
             return null;
         }
         return before.Policies.Pods.GetValueOrDefault(verdict.Pod.Key) is { } pod
-            ? new ServiceEvaluator(new PolicyEvaluator(before.Policies), before.Bridge.Configured)
-                .Evaluate(pod, verdict.Direction, verdict.Service ?? verdict.Connection)
+            ? new PolicyEvaluator(before.Policies).Evaluate(pod, verdict.Direction, verdict.Connection)
             : null;
     }
 }

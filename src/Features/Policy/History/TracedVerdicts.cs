@@ -11,7 +11,7 @@ public static class TracedVerdicts
         (direction == PolicyDirection.Egress ? ends.Source : ends.Target) is { } end
         && state.Ports.GetValueOrDefault(end)?.Request is { Pod: { } pod } request
         && state.Policies.Pods.GetValueOrDefault(PodPolicies.KeyOf(pod.Namespace, pod.Name, request.Virtual?.Network)) is { } policies
-            ? new ServiceEvaluator(PolicyEvaluator.Of(state), state.Bridge.Configured).Evaluate(policies, direction, ends.Connection)
+            ? WithApiServer(PolicyEvaluator.Of(state).Evaluate(policies, direction, ends.Connection), state)
             : null;
 
     /// <summary>Why a flow table drops the connection's packets; null if it is not a policy table, or if the rules would allow them.</summary>
@@ -25,4 +25,9 @@ public static class TracedVerdicts
         > (byte)PipelineTable.Forward and < (byte)PipelineTable.Commit => PolicyDirection.Ingress,
         _ => null,
     };
+
+    private static PolicyVerdict WithApiServer(PolicyVerdict verdict, NodeState state) =>
+        verdict is { IsAllowed: false, Direction: PolicyDirection.Egress, Pod.Network: null, Connection: var connection }
+            ? verdict with { IsToApiServer = state.ServiceProxy?.ApiServers.Contains((connection.Target, connection.Port)) == true }
+            : verdict;
 }

@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.Policy;
 
-/// <summary>Indexes the cluster's pods, namespaces, nodes and Services, to resolve policy selectors to sets of addresses. Not thread-safe.</summary>
+/// <summary>Indexes the cluster's pods, namespaces, nodes and API servers, to resolve policy selectors to sets of addresses. Not thread-safe.</summary>
 /// <remarks>
 /// A pod change touches only the subscribed sets that the pod enters, leaves or is in, which are found by label. A namespace change touches its pods in the
 /// sets that start or stop selecting the namespace. If several pods claim an address, it is indexed only for its owner.
@@ -18,8 +18,6 @@ public sealed class PeerIndex
     private readonly ScopeIndex<PeerSet> _podSets = new();
     private readonly SelectorIndex<PeerSet> _nodeSets = new();
     private readonly SortedSet<PeerSelector> _changed = [];
-    private readonly ServiceIndex _services = new();
-    private readonly Dictionary<string, ImmutableArray<PolicyPeer>> _serviceAddresses = new(StringComparer.Ordinal);
 
     /// <summary>The API server's addresses, by the name of their EndpointSlice.</summary>
     private readonly Dictionary<string, ImmutableArray<PolicyPeer>> _apiServers = new(StringComparer.Ordinal);
@@ -67,31 +65,18 @@ public sealed class PeerIndex
             Replace(old, null);
     }
 
-    /// <param name="ports">Null if the Service was deleted or has no ClusterIP.</param>
-    public void SetService(string ns, string name, ServicePorts? ports) => Replace(_services.SetService(ns, name, ports));
-
-    /// <param name="name">The EndpointSlice's name.</param>
-    /// <param name="endpoints">Null if the slice was deleted or is empty.</param>
-    public void SetEndpoints(string ns, string name, SliceEndpoints? endpoints)
+    /// <summary>Sets the addresses in one of the API server's EndpointSlices; empty if it was deleted.</summary>
+    public void SetApiServers(string slice, ImmutableArray<IpAddress> addresses)
     {
-        Replace(_services.SetSlice(ns, name, endpoints));
-        if (ns == ApiServerService.Namespace)
-            SetApiServers(name, endpoints?.Service == ApiServerService.Name ? endpoints.Addresses : []);
-    }
-
-    /// <summary>Sets the ranges of the pod network.</summary>
-    public void SetClusterCidrs(ImmutableArray<Cidr> cidrs) => Replace(_services.SetClusterCidrs(cidrs));
-
-    /// <summary>Sets the CIDRs of one ServiceCIDR; empty if it was deleted.</summary>
-    public void SetServiceAddresses(string name, ImmutableArray<Cidr> blocks)
-    {
-        var old = _serviceAddresses.GetValueOrDefault(name, []);
-        ImmutableArray<PolicyPeer> @new = [.. blocks.Select(b => new PolicyPeer(b))];
-        _serviceAddresses[name] = @new;
-        if (@new.IsEmpty)
-            _serviceAddresses.Remove(name);
-        if (_sets.TryGetValue(PeerSelector.ServiceCidrs, out var set))
-            Replace(set, old, @new);
+        ImmutableArray<PolicyPeer> old = _apiServers.GetValueOrDefault(slice, []), @new = [.. addresses.Select(a => new PolicyPeer(new Cidr(a, a.Width)))];
+        _apiServers.Remove(slice);
+        if (!@new.IsEmpty)
+            _apiServers[slice] = @new;
+        foreach (var selector in new[] { PeerSelector.ApiServer, PeerSelector.ApiServer.AsSource() })
+        {
+            if (_sets.TryGetValue(selector, out var set))
+                Replace(set, old, @new);
+        }
     }
 
     /// <summary>Keeps the selector's members up to date until every call has been matched by an <see cref="Unfollow"/>.</summary>
@@ -131,19 +116,6 @@ public sealed class PeerIndex
         ImmutableArray<PeerSelector> changed = [.. _changed];
         _changed.Clear();
         return changed;
-    }
-
-    private void SetApiServers(string slice, ImmutableArray<IpAddress> addresses)
-    {
-        ImmutableArray<PolicyPeer> old = _apiServers.GetValueOrDefault(slice, []), @new = [.. addresses.Select(a => new PolicyPeer(new Cidr(a, a.Width)))];
-        _apiServers.Remove(slice);
-        if (!@new.IsEmpty)
-            _apiServers[slice] = @new;
-        foreach (var selector in new[] { PeerSelector.ApiServer, PeerSelector.ApiServer.AsSource() })
-        {
-            if (_sets.TryGetValue(selector, out var set))
-                Replace(set, old, @new);
-        }
     }
 
     private NamespacePods GetOrAddNamespace(string name)
@@ -227,17 +199,6 @@ public sealed class PeerIndex
         IEnumerable<PeerSet> Sets(NodePeer? node) => node is null ? [] : _nodeSets.Candidates(node.Labels);
     }
 
-    private void Replace(IReadOnlyList<ServiceChange> changes)
-    {
-        foreach (var (list, service, old, @new) in changes)
-        {
-            if (_sets.TryGetValue(PeerSelector.EndpointsOf(service), out var endpoints))
-                Replace(endpoints, old, @new);
-            if (_sets.TryGetValue(list, out var services))
-                Replace(services, old.IsEmpty ? [] : [service], @new.IsEmpty ? [] : [service]);
-        }
-    }
-
     private void Replace(PeerSet set, ImmutableArray<PolicyPeer> old, ImmutableArray<PolicyPeer> @new)
     {
         if (!old.SequenceEqual(@new) && set.Replace(old, @new))
@@ -252,20 +213,12 @@ public sealed class PeerIndex
         if (selector.NodeLabels is { } labels)
             return _nodes.Values.Where(node => labels.Matches(node.Labels)).SelectMany(node => node.Addresses);
         if (selector.Scope is not { } scope)
-            return FindServices(selector);
+            return _apiServers.Values.SelectMany(addresses => addresses);
         var namespaces = scope.Namespace is null ? _namespaces.Values.Where(ns => scope.Namespaces.Matches(ns.Labels))
             : _namespaces.TryGetValue(scope.Namespace, out var only) ? [only]
             : [];
         return namespaces.SelectMany(ns => ns.Matching(scope.Pods)).SelectMany(selector.PeersOf);
     }
-
-    private IEnumerable<PolicyPeer> FindServices(PeerSelector selector) =>
-        selector == PeerSelector.ServiceCidrs ? _serviceAddresses.Values.SelectMany(blocks => blocks)
-        : selector.IsApiServer ? _apiServers.Values.SelectMany(addresses => addresses)
-        : selector.ListsServices ? _services.All.Where(o => o.List == selector).Select(o => o.Service)
-        : FindEndpoints(ServiceSets.ServiceOf($"{selector}"));
-
-    private IEnumerable<PolicyPeer> FindEndpoints(PolicyPeer? service) => _services.All.Where(o => o.Service == service).SelectMany(o => o.Endpoints);
 
     private sealed record NodePeer(ImmutableSortedDictionary<string, string> Labels, ImmutableArray<PolicyPeer> Addresses);
 }

@@ -11,7 +11,7 @@ namespace Fabric.Policy;
 /// <remarks>
 /// <c>pods app=web in namespace shop</c>, <c>pods in namespaces team=a,env in (x,y)</c>, <c>port http/tcp of pods</c>, <c>nodes zone=a</c>. The suffix
 /// <c>at 10.0.0.0/8 except 10.1.0.0/16</c> keeps only addresses in a block, and <c>on shop/lan</c> selects the pods' addresses on that network attachment.
-/// There may be several ports and attachments, separated by commas. The <see cref="ServiceSets"/> are selectors too, but no rule names them.
+/// There may be several ports and attachments, separated by commas.
 /// <c>API server</c> selects the API server's endpoints. It and <c>nodes</c> have the prefix <c>from</c> as the peers of an ingress rule.
 /// </remarks>
 public sealed class PeerSelector : IEquatable<PeerSelector>, IComparable<PeerSelector>
@@ -35,19 +35,10 @@ public sealed class PeerSelector : IEquatable<PeerSelector>, IComparable<PeerSel
     /// <summary>The addresses of the endpoints of the Service default/kubernetes.</summary>
     public static PeerSelector ApiServer { get; } = new("API server") { IsApiServer = true };
 
-    /// <summary>The ClusterIPs and ports with endpoints outside the pod network. Policies evaluate connections to them before DNAT.</summary>
-    public static PeerSelector NonPodServices { get; } = new(ServiceSets.NonPodServices);
-
-    /// <inheritdoc cref="ServiceSets.LoadBalancers"/>
-    public static PeerSelector LoadBalancers { get; } = new(ServiceSets.LoadBalancers);
-
-    /// <inheritdoc cref="ServiceSets.ServiceCidrs"/>
-    public static PeerSelector ServiceCidrs { get; } = new(ServiceSets.ServiceCidrs);
-
-    /// <summary>Null: it selects nodes, or is about Services.</summary>
+    /// <summary>Null: it selects nodes or the API server.</summary>
     public PodScope? Scope { get; }
 
-    /// <summary>Null: it selects pods, or is about Services.</summary>
+    /// <summary>Null: it selects pods or the API server.</summary>
     public LabelSelector? NodeLabels { get; private init; }
 
     public bool IsApiServer { get; private init; }
@@ -57,12 +48,6 @@ public sealed class PeerSelector : IEquatable<PeerSelector>, IComparable<PeerSel
 
     /// <summary>Whether its members may be nodes, which have further addresses on the pod network.</summary>
     public bool SelectsHosts => NodeLabels is not null || IsApiServer;
-
-    /// <summary>Whether its members come from Services: it is one of the <see cref="ServiceSets"/>, or the API server.</summary>
-    public bool IsServiceSet => Scope is null && NodeLabels is null;
-
-    /// <summary>Whether its members are Services, each of which has a set of endpoints.</summary>
-    public bool ListsServices => _text is ServiceSets.NonPodServices or ServiceSets.LoadBalancers;
 
     /// <summary>Empty if the rule specifies the ports. Otherwise each peer has the pod's port of that name, and pods without one are excluded.</summary>
     public ImmutableArray<PortName> Ports { get; }
@@ -76,9 +61,6 @@ public sealed class PeerSelector : IEquatable<PeerSelector>, IComparable<PeerSel
     public static PeerSelector Pods(PodScope scope) => new(scope, null, [], null, []);
 
     public static PeerSelector Nodes(LabelSelector labels) => new(null, labels, [], null, []);
-
-    /// <inheritdoc cref="ServiceSets.EndpointsOf"/>
-    public static PeerSelector EndpointsOf(PolicyPeer service) => new(ServiceSets.EndpointsOf(service));
 
     /// <exception cref="FormatException">The text is not a valid selector.</exception>
     public static PeerSelector Parse(string text) => PeerSelectorText.Parse(text);

@@ -25,10 +25,6 @@ internal static partial class PeerSelectorText
     {
         if (text == $"{PeerSelector.ApiServer}")
             return PeerSelector.ApiServer;
-        if (text is ServiceSets.NonPodServices or ServiceSets.ServiceCidrs)
-            return text == ServiceSets.NonPodServices ? PeerSelector.NonPodServices : PeerSelector.ServiceCidrs;
-        if (ServiceSets.ServiceOf(text) is { } service)
-            return PeerSelector.EndpointsOf(service);
         var match = SelectorPattern().Match(text);
         if (!match.Success)
             throw InvalidSelector(text);

@@ -21,18 +21,13 @@ public sealed class NodePolicies
     private readonly Dictionary<string, NetworkName> _attachments = new(StringComparer.Ordinal);
     private readonly PolicyPods _pods = new();
     private readonly UsedRules _rules = new();
-    private readonly UsedServices _services;
     private readonly HashSet<PolicyPods.Entry> _outdatedPods = [];
     private readonly List<PolicyPods.Entry> _removedPods = [];
-
-    public NodePolicies() => _services = new UsedServices(_rules.Sets);
 
     /// <summary>The secret that makes new <see cref="PolicyRule.DomainLabel"/>s unpredictable. Set it if the rules become flows.</summary>
     public ImmutableArray<byte> DomainLabelKey { get; init; } = [];
 
-    /// <summary>
-    /// The peer address sets that the rules of this node's pods name, except IP blocks, which need no lookup. Also includes the required Service sets.
-    /// </summary>
+    /// <summary>The peer address sets that the rules of this node's pods name, except IP blocks, which need no lookup.</summary>
     public ImmutableSortedSet<PeerSelector> FollowedSelectors => UpToDateRules().Sets.FollowedSelectors;
 
     /// <summary>The followed sets whose members have not arrived yet. They match no peer, unless the journal has members for them.</summary>
@@ -104,13 +99,7 @@ public sealed class NodePolicies
     }
 
     /// <summary>Sets the members of a <see cref="FollowedSelectors"/> set. Members of other sets are ignored.</summary>
-    /// <remarks>This may add followed sets: Services arrive before their endpoints.</remarks>
-    public void SetMembers(PeerSelector selector, ImmutableSortedSet<PolicyPeer> members)
-    {
-        _rules.Sets.SetMembers(selector, members);
-        if (selector.ListsServices)
-            _services.Set(selector, members);
-    }
+    public void SetMembers(PeerSelector selector, ImmutableSortedSet<PolicyPeer> members) => _rules.Sets.SetMembers(selector, members);
 
     /// <summary>The cluster's nodes, which rules name by their own addresses.</summary>
     /// <param name="podNetwork">All addresses that pods may have. Without it, the peer <c>outside</c> matches nothing.</param>
@@ -164,7 +153,6 @@ public sealed class NodePolicies
     /// <summary>Marks the pods that either version selects.</summary>
     private void Replace(NodePolicy? old, NodePolicy? @new)
     {
-        _services.Replace(old?.Definition, @new?.Definition);
         if ((old ?? @new)!.Definition.Tier != PolicyTier.NetworkPolicy && _priorities.Replace(old, @new))
             _rules.MarkDirty();
         if (old?.Definition.Subject is { } before)

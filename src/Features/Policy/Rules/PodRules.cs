@@ -69,11 +69,6 @@ internal sealed class PodRules(string ns, string name, NetworkName? network)
             HasAuditedDomains = Rules.Any(rule => rule.Content.Domain is not null && !IsEnforced(rule.Content)),
         };
 
-        // The allow rules of an audited policy still apply, or audit mode would cut the connections that only this policy permits.
-        bool IsEnforced(PolicyRule rule) => !audited.Contains(rule.Policy) || rule.Action == PolicyAction.Accept && !IsOnlyForAuditedIsolation(rule);
-
-        bool IsOnlyForAuditedIsolation(PolicyRule rule) => rule.Direction == PolicyDirection.Ingress
-            ? !isIngressIsolated && _ingress.Contains(rule.Policy)
-            : !isEgressIsolated && _egress.Contains(rule.Policy);
+        bool IsEnforced(PolicyRule rule) => !audited.Contains(rule.Policy);
     }
 }

@@ -29,7 +29,7 @@ public sealed record PolicyDefinition
     /// <summary>Whether to log the packets that its rules deny.</summary>
     public bool LogsDrops { get; init; }
 
-    /// <summary>Audit mode: it neither isolates nor denies, and flow records say what it would drop.</summary>
+    /// <summary>Audit mode: it changes no verdict, and flow records say what it would drop.</summary>
     public bool IsAudited { get; init; }
 
     public ImmutableArray<PolicyProblem> Problems { get; init; } = [];

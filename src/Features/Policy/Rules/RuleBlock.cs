@@ -28,7 +28,7 @@ internal sealed class RuleBlock : IEquatable<RuleBlock>
     private RuleBlock(IpBlock block, PolicyDirection direction)
     {
         (_block, IsOutside, Name) = (block, true, OutsideSets.NameOf(block, direction));
-        // A client that a node masquerades comes from the node's gateway address. Its own address is unknown, so only a block with all addresses has it.
+        // A node of the last release masquerades external clients with its gateway address, so only a block with all addresses is sure to have them.
         _hasGateways = direction == PolicyDirection.Ingress && block is { Cidr.PrefixLength: 0, Except.IsEmpty: true };
     }
 

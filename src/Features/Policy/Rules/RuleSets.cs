@@ -30,13 +30,13 @@ internal sealed class RuleSets
             Release(block.Name);
     }
 
-    public void Acquire(PeerSelector selector)
+    private void Acquire(PeerSelector selector)
     {
         if (Acquire(selector.ToString(), selector, null))
             FollowedSelectors = FollowedSelectors.Add(selector);
     }
 
-    public void Release(PeerSelector selector)
+    private void Release(PeerSelector selector)
     {
         if (Release(selector.ToString()))
             FollowedSelectors = FollowedSelectors.Remove(selector);
@@ -117,7 +117,7 @@ internal sealed class RuleSets
     private ImmutableSortedSet<PolicyPeer> WithNodes(ImmutableSortedSet<PolicyPeer> named, PeerSelector selector) => named.Union(
         from node in _nodes
         where node.Addresses.Any(address => named.Contains(PeerAt(address)))
-        from address in node.SourceAddresses.Concat(selector.IsSource ? node.Addresses.Concat(node.LocalAddresses) : node.Gateways)
+        from address in node.SourceAddresses.Concat(node.Addresses).Concat(node.LocalAddresses).Concat(selector.IsSource ? [] : node.Gateways)
         select PeerAt(address));
 
     private static PolicyPeer PeerAt(IpAddress address) => new(new Cidr(address, address.Width));

@@ -34,7 +34,6 @@ internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Fu
     private DnsBatch _batch = new();
     private (NodeState Latest, PolicyState Programmed) _inputs = (NodeState.Initial, PolicyState.Empty);
     private PolicyEvaluator _evaluator = new(PolicyState.Empty);
-    private LoadBalancerIndex _balancers = LoadBalancerIndex.Empty;
     private uint _fragmentId;
     private bool _isRestoring;
     private DateTimeOffset _now;
@@ -79,8 +78,10 @@ internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Fu
     public void Update(NodeState latest, PolicyState programmed, DateTimeOffset now)
     {
         _now = now;
+        var cluster = _evaluator.Cluster.Update(latest);
         if (!ReferenceEquals(latest.Policies, _evaluator.State))
-            (_evaluator, _balancers) = (new PolicyEvaluator(latest.Policies), _balancers.Update(latest.Policies));
+            _evaluator = new PolicyEvaluator(latest.Policies);
+        _evaluator.Cluster = cluster;
         if (WatchedPod.HaveSameInputs(latest, _inputs.Latest) && HaveSameRules(programmed, _inputs.Programmed))
             return;
 
@@ -134,7 +135,7 @@ internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Fu
     public List<FlowMod> Resynchronize(IReadOnlyList<Flow> actual)
     {
         foreach (var pod in _pods.Values)
-            pod.TakeChanges(_balancers, _evaluator, []);
+            pod.TakeChanges(_evaluator.Cluster, []);
         return [.. PodLearner.Difference(actual, [.. _pods.Values.SelectMany(pod => pod.InstalledFlows)])];
     }
 
@@ -179,7 +180,7 @@ internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Fu
         {
             ProcessQueue(pod, now, elapsed);
             pod.Answers.Expire(now, ExpiriesPerBatch);
-            pod.TakeChanges(_balancers, _evaluator, _batch.Changes);
+            pod.TakeChanges(_evaluator.Cluster, _batch.Changes);
             _batch.HasMore |= pod.Answers.IsDue(now) || pod.PacketQueue.Count > 0 && pod.Budget.AvailableAt <= elapsed;
             _batch.HasQueuedPackets |= pod.PacketQueue.Count > 0;
             // A running pod keeps its answers, because its policy may be created again.

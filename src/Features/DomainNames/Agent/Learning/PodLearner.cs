@@ -11,11 +11,7 @@ internal sealed class PodLearner
     private readonly Dictionary<IpAddress, ImmutableArray<Flow>> _installed = [];
     private readonly HashSet<IpAddress> _changed = [];
     private readonly MessageReader _trustedReader = new(), _untrustedReader = new();
-    private ImmutableArray<Flow> _endpointFlows = [];
-    private LoadBalancerIndex _balancers = LoadBalancerIndex.Empty;
-
-    /// <summary>The policies for which the flows to endpoints were made; null while the pod has resolved no LoadBalancer IP.</summary>
-    private PolicyState? _evaluatedPolicies;
+    private ClusterAddresses _cluster = ClusterAddresses.None;
 
     /// <param name="changed">See <see cref="AnswerTable"/>.</param>
     public PodLearner(AttachmentId attachment, string pod, DnsOptions options, Action<PodLearner, DnsAnswer, AnswerChange> changed)
@@ -52,9 +48,9 @@ internal sealed class PodLearner
     /// <summary>The last time that the pod received answers of a trusted resolver on a TCP connection whose framing is unknown.</summary>
     public (DateTimeOffset At, IpAddress Resolver)? LastUnframed { get; set; }
 
-    public IEnumerable<Flow> InstalledFlows => _installed.Values.SelectMany(flows => flows).Concat(_endpointFlows);
+    public IEnumerable<Flow> InstalledFlows => _installed.Values.SelectMany(flows => flows);
 
-    public int FlowCount => _installed.Values.Sum(flows => flows.Length) + _endpointFlows.Length;
+    public int FlowCount => _installed.Values.Sum(flows => flows.Length);
 
     public void Update(WatchedPod? watched, DomainClauses clauses, DateTimeOffset now)
     {
@@ -89,12 +85,15 @@ internal sealed class PodLearner
     public void SetConnected(IReadOnlySet<IpAddress>? connected, DateTimeOffset listedAt) => _changed.UnionWith(Answers.SetConnected(connected, listedAt));
 
     /// <summary>Adds the changes that bring the pod's flows up to date, and marks them as sent.</summary>
-    public void TakeChanges(LoadBalancerIndex balancers, PolicyEvaluator policies, List<FlowMod> changes)
+    public void TakeChanges(ClusterAddresses cluster, List<FlowMod> changes)
     {
-        var isOutdated = balancers != _balancers || _evaluatedPolicies is not null && !ReferenceEquals(_evaluatedPolicies, policies.State);
-        if (_changed.Count == 0 && !isOutdated)
+        // A node may join with an address that the pod has resolved before.
+        if (cluster != _cluster)
+            _changed.UnionWith(Answers.Addresses.Where(address => cluster.Contains(address) != _cluster.Contains(address)));
+        _cluster = cluster;
+        if (_changed.Count == 0)
             return;
-        var flows = new AddressFlows(Watched?.Addresses ?? [], Answers.ClausesOf);
+        var flows = new AddressFlows(Watched?.Addresses ?? [], Answers.ClausesOf, cluster);
         foreach (var address in _changed)
         {
             var desired = flows.ForAddress(address);
@@ -103,13 +102,6 @@ internal sealed class PodLearner
                 _installed.Remove(address);
             else
                 _installed[address] = desired;
-        }
-        if (isOutdated || _changed.Any(balancers.Contains))
-        {
-            var desired = flows.ForEndpoints(balancers, policies, Pod);
-            changes.AddRange(Difference(_endpointFlows, desired));
-            (_endpointFlows, _balancers) = (desired, balancers);
-            _evaluatedPolicies = balancers.Ports.Any(port => Answers.Find(port.Service.Block.Network).Any()) ? policies.State : null;
         }
         _changed.Clear();
     }

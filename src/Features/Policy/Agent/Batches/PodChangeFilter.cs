@@ -16,13 +16,7 @@ internal sealed class PodChangeFilter(PoliciesChanged change, PolicyState state)
         state.HasSynced && !RulesOf(pod).Any(rule => _changedRules.ContainsKey(rule.Id) && state.Rules.ContainsKey(rule.Id));
 
     /// <summary>A test for the sets that the pod's policies depend on.</summary>
-    public Func<string, bool> UsesSet(PodRef pod)
-    {
-        var rules = RulesOf(pod).ToList();
-        var sets = rules.SelectMany(rule => rule.UsedSets).ToHashSet(StringComparer.Ordinal);
-        var usesServices = EntriesOf(pod).Any(entry => entry.IsEgressIsolated) || rules.Exists(rule => rule.Direction == PolicyDirection.Egress);
-        return set => sets.Contains(set) || usesServices && ServiceSets.IsServiceSet(set);
-    }
+    public Func<string, bool> UsesSet(PodRef pod) => RulesOf(pod).SelectMany(rule => rule.UsedSets).ToHashSet(StringComparer.Ordinal).Contains;
 
     /// <summary>The pods' policies with their rules and sets, and the changes of other sets for some addresses.</summary>
     public PoliciesChanged Select(IReadOnlyCollection<PodRef> pods, IReadOnlySet<IpAddress> addresses)

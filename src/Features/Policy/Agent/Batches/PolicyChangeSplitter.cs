@@ -46,9 +46,8 @@ internal static class PolicyChangeSplitter
                 yield return (set.Set.Length + 40, part => part with { Sets = part.Sets.Add(set) });
             var removed = set.Removed.Chunk(MaxPeersPerPart).Select(peers => Piece(peers, part => WithPeers(part, set.Set, [], [.. peers])));
             var added = set.Added.Chunk(MaxPeersPerPart).Select(peers => Piece(peers, part => WithPeers(part, set.Set, [.. peers], [])));
-            // The restricting half comes first. For a rule's peers that is the removal. For a Service it is the addition, because a connection to a
-            // Service is allowed only if all its endpoints are.
-            foreach (var piece in ServiceSets.IsServiceSet(set.Set) ? added.Concat(removed) : removed.Concat(added))
+            // The restricting half comes first.
+            foreach (var piece in removed.Concat(added))
                 yield return piece;
 
             (int, Func<PoliciesChanged, PoliciesChanged>) Piece(PolicyPeer[] peers, Func<PoliciesChanged, PoliciesChanged> add) =>

@@ -20,8 +20,6 @@ public sealed class PolicyCounters
         var orders = RuleOrders.Of(state.Policies.Rules.Values);
         var positions = state.Policies.Rules.Values.ToDictionary(r => r.Id, r => (Rule: r, Position: RulePosition.Of(r, orders)));
         var parts = positions.Values.SelectMany(r => PolicyFlows.ForRule(r.Rule, r.Position).Take(1)).ToList();
-        if (state.Bridge.Configured is { } bridge)
-            parts.AddRange(new ServicePlan(bridge).VerdictsFor(state.Policies).Select(r => PolicyFlows.ForServiceVerdict(r, bridge.Vni, []).First()));
         var isUserspace = state.Bridge.Configured is { } configured && !DatapathTypes.IsKernel(configured.DatapathType);
         foreach (var (pod, network, address) in SelectedPodAddresses(state))
         {

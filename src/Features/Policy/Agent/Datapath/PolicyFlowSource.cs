@@ -19,6 +19,9 @@ public sealed class PolicyFlowSource(DropCopies copies) : IFlowSource, IRefusalS
     /// <summary>The pods whose listening ports are known. For any other pod, a connection that conntrack has lost is stalled.</summary>
     public ImmutableDictionary<AttachmentId, PodListeningPorts> ListeningPorts { get; set; } = ImmutableDictionary<AttachmentId, PodListeningPorts>.Empty;
 
+    /// <summary>The pods' open connections that the host translates.</summary>
+    public ImmutableHashSet<HostTranslation> HostTranslations { get; set; } = [];
+
     /// <summary>The flows that drop mid-stream packets until the pod is in <see cref="ListeningPorts"/>, each with the pod's attachment.</summary>
     public IEnumerable<(FlowKey Flow, AttachmentId Attachment)> AwaitingListeningPorts => _plan?.AwaitingListeningPorts ?? [];
 
@@ -38,7 +41,7 @@ public sealed class PolicyFlowSource(DropCopies copies) : IFlowSource, IRefusalS
     public void Start(NodeState state, NetworkParameters network, bool hasMeters) =>
         _plan = new PolicyPlan(state.Bridge.Configured!, hasMeters ? copies : DropCopies.None);
 
-    public Plan Update(Plan plan, NodeState state) => _plan!.Update(plan, state, ListeningPorts);
+    public Plan Update(Plan plan, NodeState state) => _plan!.Update(plan, state, ListeningPorts, HostTranslations);
 
     public IEnumerable<Meter> MetersOf(NodeState state) => copies switch
     {

@@ -15,11 +15,6 @@ namespace Fabric.Policy.Agent;
 /// </remarks>
 internal static class PolicyFlows
 {
-    // Conjunction ids above all rule ids. A closed pod is one whose policies are not known yet.
-    private const uint ClosedToNode = uint.MaxValue;
-    private const uint IsolatedToNode = uint.MaxValue - 1;
-    private const uint FirstServiceVerdict = 1u << 31;
-
     /// <summary>
     /// Overlapping rules are matched in successive lookup rounds. Open vSwitch allows 64 resubmits per packet, so later rounds are merged into this one.
     /// </summary>
@@ -91,11 +86,7 @@ internal static class PolicyFlows
         foreach (var (_, flow) in DefaultDropFlows(pod, network, address))
             yield return new PolicyFlowPart(owner, flow, 0, DropActions(pod.LogsDrops));
         if (pod.AwaitsPolicies)
-        {
-            if (pod.Network is null)
-                yield return ToNodeClause(owner, from, isClosed: true, clause: 1);
             yield break;
-        }
         var rules = pod.Rules.Select(r => (Applied: r, Entry: positionOf(r.Rule))).Where(r => r.Entry is not null).ToArray();
         foreach (var (applied, entry) in rules)
         {
@@ -107,8 +98,6 @@ internal static class PolicyFlows
                     : Clause(owner, rule, position, match, 1);
             }
         }
-        if (pod.IsEgressIsolated && pod.Network is null)
-            yield return ToNodeClause(owner, from, isClosed: false, clause: 1);
     }
 
     /// <summary>The priority of a rule for all peers, which has no conjunction.</summary>
@@ -148,49 +137,17 @@ internal static class PolicyFlows
         }
     }
 
-    /// <summary>Traffic to Services in this range is evaluated against the endpoint that the host chooses, when the packet returns from the host.</summary>
-    internal static PolicyFlowPart ForServiceCidr(Vni network, Cidr addresses) => new(PolicyOwner.Node,
-        Key(PipelineTable.EgressAdmin, PolicyPriority.Rules.Service,
-        PolicyMatches.Peer(PolicyDirection.Egress, addresses).Reg(RegisterLayout.Network, network.Value)), 0, [Goto(PipelineTable.Forward)]);
-
-    /// <summary>The flows of a verdict on connections from a group of pods to Services whose traffic does not return from the host.</summary>
-    /// <param name="addresses">The pods' addresses.</param>
-    internal static IEnumerable<PolicyFlowPart> ForServiceVerdict(ServiceVerdict verdict, Vni network, IEnumerable<IpAddress> addresses)
+    /// <summary>Applies the verdict on its real server to open connections that the bridge tracks with the address that the pod dialled.</summary>
+    internal static PolicyFlowPart ForHostTranslated(Vni network, ConnectionTuple dialled, bool isAllowed)
     {
-        var id = FirstServiceVerdict + (uint)verdict.Number;
-        var priority = (ushort)Math.Min(
-            PolicyPriority.Rules.ServiceVerdictBase + verdict.Number / RulePosition.RulesPerPriority, PolicyPriority.Rules.PoliciesPending - 1);
-        yield return new PolicyFlowPart(PolicyOwner.Node, Key(PipelineTable.EgressAdmin, priority, Match.Any.ConjId(id)), verdict.Rule, verdict.Outcome switch
-        {
-            PolicyOutcome.Accepted => [FlowAction.Load(RegisterLayout.EgressRule, verdict.Rule), Goto(PipelineTable.Forward)],
-            // The pod's own flow in that table drops and counts the packet.
-            PolicyOutcome.NoRule => [Goto(PipelineTable.EgressDefault)],
-            _ => DropActions(verdict.LogsDrops),
-        });
-        foreach (var service in verdict.Services)
-        {
-            foreach (var match in PolicyMatches.Peer(PolicyDirection.Egress, service.Block).ToPorts(service.Port))
-                yield return Clause(PolicyOwner.Of(service.Block), match, 2);
-        }
-        foreach (var address in addresses.Where(a => verdict.Services.Any(s => s.Block.IsV6 == a.IsV6)))
-            yield return Clause(PolicyOwner.Of(new Cidr(address, address.Width)), PolicyMatches.SelectedPod(PolicyDirection.Egress, network, address), 1);
-
-        PolicyFlowPart Clause(PersistenceId owner, Match match, int clause) =>
-            new(owner, Key(PipelineTable.EgressAdmin, priority, match), id, [FlowAction.Conjunction(id, clause, 2)]);
-    }
-
-    /// <summary>This node's addresses, which its pods can reach even when they are isolated or closed.</summary>
-    internal static IEnumerable<PolicyFlowPart> ForNodeAddresses(BridgeEvent.BridgeConfigured bridge, bool isClosed)
-    {
-        var (table, id) = NodeConjunction(isClosed);
-        yield return new PolicyFlowPart(PolicyOwner.Node, Key(table, PolicyPriority.Rules.OwnNode, Match.Any.ConjId(id)), 0, [Goto(PipelineTable.Forward)]);
-        foreach (var address in LocalNodeAddresses.Of(bridge))
-            yield return ToNodeClause(PolicyOwner.Node, PolicyMatches.Peer(PolicyDirection.Egress, new Cidr(address, address.Width)), isClosed, clause: 2);
+        var match = PolicyMatches.Existing(network, dialled);
+        return new(PolicyOwner.Of(new Cidr(dialled.Source, dialled.Source.Width)), Key(PipelineTable.EgressAdmin, PolicyPriority.Rules.HostTranslated, match), 0,
+            isAllowed ? [Goto(PipelineTable.Forward)] : ActionList.Drop);
     }
 
     /// <summary>Whether a part that belongs to no rule is an exemption from the rules, or continues to further allow rules.</summary>
     internal static bool OnlyAllows(PolicyFlowPart part) =>
-        part.Owner == PolicyOwner.Rounds || part.Key.Priority is PolicyPriority.Rules.OwnNode or PolicyPriority.Rules.Service;
+        part.Owner == PolicyOwner.Rounds || !part.IsDrop && part.Key.Priority is PolicyPriority.Rules.OwnNode or PolicyPriority.Rules.HostTranslated;
 
     /// <summary>Drops a packet. For logging, the agent gets a copy, rate-limited by <see cref="DropMeter"/>.</summary>
     internal static ActionList DropActions(bool logs) => logs ? CopyToAgent : ActionList.Drop;
@@ -214,15 +171,6 @@ internal static class PolicyFlows
     /// <summary>Restricts a match on a pod to the port number that the rule's named port has in that pod. A null port leaves the match as it is.</summary>
     private static IEnumerable<Match> ToNamedPort(Match pod, PolicyRule rule, PortRange? port, bool isUserspace) =>
         isUserspace && AllowsLaterFragments(rule, port) ? pod.ToPorts(port).Append(pod.LaterFragments(PortRange.Udp)) : pod.ToPorts(port);
-
-    private static PolicyFlowPart ToNodeClause(PersistenceId owner, Match match, bool isClosed, int clause)
-    {
-        var (table, id) = NodeConjunction(isClosed);
-        return new PolicyFlowPart(owner, Key(table, PolicyPriority.Rules.OwnNode, match), id, [FlowAction.Conjunction(id, clause, 2)]);
-    }
-
-    private static (PipelineTable Table, uint Id) NodeConjunction(bool isClosed) =>
-        isClosed ? (PipelineTable.EgressAdmin, ClosedToNode) : (PipelineTable.EgressPolicy, IsolatedToNode);
 
     private static PolicyFlowPart Clause(PersistenceId owner, PolicyRule rule, RulePosition position, Match match, int clause) =>
         new(owner, Key(position.Table, position.Priority, match), rule.Id, [FlowAction.Conjunction(rule.Id, clause, position.Clauses)]);

@@ -20,6 +20,14 @@ internal static class PolicyMatches
     /// <summary>The peer, which is in the same network as the selected pod.</summary>
     internal static Match Peer(PolicyDirection direction, Cidr block) => direction == PolicyDirection.Egress ? CtDestination(block) : CtSource(block);
 
+    /// <summary>The packets of a pod's connections to one address and port, except the first.</summary>
+    internal static Match Existing(Vni network, ConnectionTuple connection)
+    {
+        var fromPod = SelectedPod(PolicyDirection.Egress, network, connection.Source).CtState(CtStates.Trk, CtStates.Inv | CtStates.New);
+        var target = connection.Target.ToIPAddress();
+        return (connection.Target.IsV6 ? fromPod.CtIpv6Dst(target) : fromPod.CtNwDst(target)).CtNwProto(connection.Protocol).CtTpDst(connection.Port);
+    }
+
     /// <summary>Matches only on destination ports, in both address families.</summary>
     internal static IEnumerable<Match> Ports(PortRange ports) => ports is { IsIcmp: true, IsAll: false } ? IcmpTypes(ports) : Tracked.ToPorts(ports);
 

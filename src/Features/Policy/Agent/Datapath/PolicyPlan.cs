@@ -13,38 +13,36 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
     private readonly Dictionary<uint, PlannedRule> _rules = [];
     private readonly Dictionary<AttachmentId, PlannedPod> _pods = [];
     private readonly PolicyFlowPart[] _nodeParts = [.. PolicyFlows.ForNode(bridge), .. MidStreamFlows.ForNode()];
-    private readonly ServicePlan _services = new(bridge);
-    private readonly PolicyFlowPart[] _isolatedToNodeParts = [.. PolicyFlows.ForNodeAddresses(bridge, isClosed: false)];
-    // A closed pod is one whose policies are not known yet.
-    private readonly PolicyFlowPart[] _closedToNodeParts = [.. PolicyFlows.ForNodeAddresses(bridge, isClosed: true)];
     private readonly bool _isUserspace = !DatapathTypes.IsKernel(bridge.DatapathType);
     private readonly NodeMarks _nodeMarks = new(bridge.ClusterCidrs);
     private readonly RuleRounds _rounds = new();
     private PolicyFlowPart[] _roundParts = [];
     private ImmutableDictionary<AttachmentId, PodListeningPorts> _listeningPorts = ImmutableDictionary<AttachmentId, PodListeningPorts>.Empty;
-    private ImmutableArray<PolicyFlowPart> _serviceParts = [];
+    private ImmutableHashSet<HostTranslation> _translations = [];
+    private ImmutableArray<PolicyFlowPart> _translatedParts = [];
     private PolicyState _policies = PolicyState.Empty;
     private ImmutableSortedDictionary<AttachmentId, PortState>? _ports;
     private ImmutableSortedDictionary<NetworkName, NetworkEvent.NetworkJoined>? _networks;
-    private (bool Any, bool Isolated, bool Closed) _planned;
+    private bool _hasNodeParts;
     private ulong? _cookie;
 
     /// <summary>Updates the policy flows in a plan to match a state.</summary>
     /// <param name="listening">See <see cref="PolicyFlowSource.ListeningPorts"/>.</param>
-    public Plan Update(Plan plan, NodeState state, ImmutableDictionary<AttachmentId, PodListeningPorts> listening)
+    /// <param name="translations">See <see cref="PolicyFlowSource.HostTranslations"/>.</param>
+    public Plan Update(Plan plan, NodeState state, ImmutableDictionary<AttachmentId, PodListeningPorts> listening, ImmutableHashSet<HostTranslation> translations)
     {
         var isSame = ReferenceEquals(state.Policies, _policies);
-        if (isSame && ReferenceEquals(listening, _listeningPorts)
+        if (isSame && ReferenceEquals(listening, _listeningPorts) && ReferenceEquals(translations, _translations)
             && (state.Policies.IsEmpty || ReferenceEquals(state.Ports, _ports) && ReferenceEquals(state.Networks, _networks)))
             return plan;
-        _listeningPorts = listening;
+        (_listeningPorts, _translations) = (listening, translations);
         var changed = isSame ? [] : PlanRules(state.Policies);
         if (changed.Count > 0)
             _flows.UseDeniedTable(state.Policies.HasDomains);
         _nodeMarks.Update(state.Policies, _flows);
         PlanPods(state, changed, isSame);
         PlanNode(state.Policies);
-        PlanServices(state);
+        PlanHostTranslated(state);
         (_policies, _ports, _networks) = (state.Policies, state.Ports, state.Networks);
         _cookie ??= CookieOf(state);
         var builder = plan.ToBuilder();
@@ -217,32 +215,21 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
     /// <summary>Plans the node's own flows only while a pod needs them: without them, packets need fewer entries in the datapath cache.</summary>
     private void PlanNode(PolicyState policies)
     {
-        var needed = (Any: !policies.Pods.IsEmpty,
-            Isolated: _pods.Values.Any(p => p.Policies is { Network: null, AwaitsPolicies: false, IsEgressIsolated: true }),
-            Closed: _pods.Values.Any(p => p.Policies is { Network: null, AwaitsPolicies: true }));
-        Toggle(_nodeParts, _planned.Any, needed.Any);
-        Toggle(_isolatedToNodeParts, _planned.Isolated, needed.Isolated);
-        Toggle(_closedToNodeParts, _planned.Closed, needed.Closed);
-        _planned = needed;
-
-        void Toggle(PolicyFlowPart[] parts, bool isPlanned, bool isNeeded)
-        {
-            if (isNeeded && !isPlanned)
-                _flows.Add(parts);
-            else if (isPlanned && !isNeeded)
-                _flows.Remove(parts);
-        }
+        var isNeeded = !policies.Pods.IsEmpty;
+        if (isNeeded && !_hasNodeParts)
+            _flows.Add(_nodeParts);
+        else if (_hasNodeParts && !isNeeded)
+            _flows.Remove(_nodeParts);
+        _hasNodeParts = isNeeded;
     }
 
-    private void PlanServices(NodeState state)
+    private void PlanHostTranslated(NodeState state)
     {
-        var parts = state.Policies.Pods.IsEmpty ? [] : _services.PartsFor(state);
-        if (parts.SequenceEqual(_serviceParts))
-            return;
+        var parts = _translations.IsEmpty ? [] : HostTranslation.PartsFor(_translations, state);
         // Add before removing, so that an unchanged flow is not recreated.
         _flows.Add(parts);
-        _flows.Remove(_serviceParts);
-        _serviceParts = parts;
+        _flows.Remove(_translatedParts);
+        _translatedParts = parts;
     }
 
     private sealed record PlannedRule(PolicyRule Rule, RulePosition Position);

@@ -31,8 +31,7 @@ internal static class PolicyPriority
 
         public const ushort OwnNode = 65_000;
         public const ushort PoliciesPending = 64_000;
-        public const ushort ServiceVerdictBase = 63_001;
-        public const ushort Service = 63_000;
+        public const ushort HostTranslated = 63_000;
         public const ushort AnyPeerOnPort = 62_001;
         public const ushort Isolated = 62_000;
         public const ushort AnyPeerAnyPort = 62_000;

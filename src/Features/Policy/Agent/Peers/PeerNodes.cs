@@ -15,11 +15,6 @@ public static class PeerNodes
         .. state.Tunnels.Values.Where(t => t.Key is null).Select(t => Of(t.Vteps.AddRange(t.Addresses ?? []), t.PodCidrs)),
     ];
 
-    /// <summary>All addresses that pods may have, including IP pools and the pod CIDRs of other plugins' nodes.</summary>
-    public static ImmutableArray<Cidr> PodNetworkOf(NodeState state) => state.Bridge.Configured is { } bridge
-        ? [.. bridge.ClusterCidrs, .. state.Tunnels.Values.Where(t => t.Key is not null).SelectMany(t => t.PodCidrs)]
-        : [];
-
     /// <summary>Describes how the nodes changed between two states; null if they did not.</summary>
     public static string? DescribeChange(NodeState before, NodeState after)
     {

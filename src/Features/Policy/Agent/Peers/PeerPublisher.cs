@@ -49,7 +49,9 @@ internal sealed class PeerPublisher(
     {
         await YieldIfLargeAsync(sets.Count);
         cancellationToken.ThrowIfCancellationRequested();
-        var selectors = sets.Select(s => (Selector: _sets.GetValueOrDefault(s.Key)?.Selector ?? PeerSelector.Parse(s.Key), Digest: s.Value)).ToArray();
+        // An agent of the last release also asks for sets of Services. It keeps their last members if it gets no answer.
+        var selectors = sets.Where(s => !ServiceSets.IsServiceSet(s.Key))
+            .Select(s => (Selector: _sets.GetValueOrDefault(s.Key)?.Selector ?? PeerSelector.Parse(s.Key), Digest: s.Value)).ToArray();
         Reader[] readers = [.. selectors.Select(s => new Reader(GetOrAddSet(s.Selector), subscriber, s.Digest))];
         onDemandChanged([.. readers.Where(r => r.Set.Readers.Add(r) && r.Set.Readers.Count == 1).Select(r => r.Set.Selector)]);
         foreach (var reader in readers)

@@ -82,9 +82,6 @@ internal sealed class SharedPeers : IPeerSets
     /// <summary>Whether this agent watches all pods itself.</summary>
     public bool IsWatching => _watched.IsWatching;
 
-    /// <inheritdoc cref="WatchedPeers.AreServicesForbidden"/>
-    public bool AreServicesForbidden => _watched.AreServicesForbidden;
-
     /// <inheritdoc cref="WatchedPeers.PodSnapshot"/>
     public InformerSnapshot<WatchedPod>? PodSnapshot => _watched.PodSnapshot;
 
@@ -212,8 +209,8 @@ internal sealed class SharedPeers : IPeerSets
     private bool ShouldFallBackToWatch()
     {
         var listDelay = Min(NodeCount() * GracePerNode, MaxGrace) + NodeCount() * _jitterFactor * ListSpacing;
-        // The serving agent may lack permission to read Services, and then the other agents would lack it too.
-        var hasAllSets = _wanted.All(s => _subscription.Members.ContainsKey(s) || s.IsServiceSet && _subscription.WasConnected);
+        // The serving agent may lack permission to read EndpointSlices, and then the other agents would lack it too.
+        var hasAllSets = _wanted.All(s => _subscription.Members.ContainsKey(s) || s.IsApiServer && _subscription.WasConnected);
         var trustPeriod = MinTrustPeriod * (1 + _jitterFactor);
         var firstResponseDelay = listDelay > FirstResponseTimeout ? listDelay : FirstResponseTimeout;
         var connectedDelay = hasAllSets ? trustPeriod : firstResponseDelay;

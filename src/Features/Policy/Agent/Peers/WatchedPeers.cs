@@ -7,10 +7,12 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.Policy.Agent;
 
-/// <summary>Computes the addresses that policy selectors match, by watching all pods, nodes and Services. A watch runs only while it is needed.</summary>
+/// <summary>Computes the addresses that policy selectors match, by watching all pods, nodes and API servers. A watch runs only while it is needed.</summary>
 /// <remarks>With <see cref="IsWatching"/> off it knows this node's own pods only.</remarks>
-internal sealed partial class WatchedPeers(IKubernetesApi api, NodeName node, TimeProvider time, ILogger<WatchedPeers> log, Func<double> jitter) : IPeerSets
+internal sealed class WatchedPeers(IKubernetesApi api, NodeName node, TimeProvider time, ILogger<WatchedPeers> log, Func<double> jitter) : IPeerSets
 {
+    private static readonly ObjectQuery s_apiServers = new(ApiServerService.Namespace, $"{EndpointSliceObject.ServiceNameLabel}={ApiServerService.Name}");
+
     private readonly PeerIndex _index = new();
 
     /// <summary>The pods that the index got from this node instead of the watch. A later pod with the same name may run on another node.</summary>
@@ -23,6 +25,7 @@ internal sealed partial class WatchedPeers(IKubernetesApi api, NodeName node, Ti
     private PodInfo? _previousPod;
     private bool _podsSynced;
     private bool _nodesSynced;
+    private bool _apiServersSynced;
 
     /// <summary>Whether to watch the cluster's objects.</summary>
     public bool IsWatching { get; set => SetAndSignal(ref field, value); } = true;
@@ -51,7 +54,7 @@ internal sealed partial class WatchedPeers(IKubernetesApi api, NodeName node, Ti
     }
 
     public ImmutableSortedSet<PolicyPeer>? Members(PeerSelector selector) =>
-        (selector.Scope is not null ? _podsSynced : selector.NodeLabels is not null ? _nodesSynced : HasServiceData(selector))
+        (selector.Scope is not null ? _podsSynced : selector.NodeLabels is not null ? _nodesSynced : _apiServersSynced)
             ? _index.Members(selector) : null;
 
     /// <summary>Corrects the members from another agent with this node's own pods: the node learns who owns an address before the API does.</summary>
@@ -105,9 +108,7 @@ internal sealed partial class WatchedPeers(IKubernetesApi api, NodeName node, Ti
             [
                 WatchAsync(s => s.Scope is not null, NewPodInformer, SetPodsSynced, ForgetPod, token, isAlwaysNeeded: () => AlwaysWatchesPods),
                 WatchAsync(s => s.NodeLabels is not null, NewNodeInformer, synced => _nodesSynced = synced, ForgetNode, token),
-                WatchAsync(NeedsEndpoints, NewServiceInformer, synced => _servicesSynced = synced, key => Index(key, (ServicePorts?)null), token),
-                WatchAsync(NeedsEndpoints, NewSliceInformer, synced => _endpointsSynced = synced, key => Index(key, (SliceEndpoints?)null), token),
-                WatchAsync(s => s == PeerSelector.ServiceCidrs, NewCidrInformer, synced => _cidrsSynced = synced, key => Index(key, []), token),
+                WatchAsync(s => s.IsApiServer, NewApiServerInformer, synced => _apiServersSynced = synced, slice => IndexApiServers(slice, []), token),
             ], cancellationToken);
     }
 
@@ -186,6 +187,18 @@ internal sealed partial class WatchedPeers(IKubernetesApi api, NodeName node, Ti
                 ForgetNode(key);
         },
     };
+
+    private Informer<EndpointSliceObject, ImmutableArray<IpAddress>> NewApiServerInformer() =>
+        new(api, EndpointSliceObject.Resource, s_apiServers, ApiServerService.AddressesOf, time, log, jitter)
+        {
+            OnChanged = (slice, addresses) => IndexApiServers(slice, addresses.IsDefault ? [] : addresses),
+        };
+
+    private void IndexApiServers(ObjectKey slice, ImmutableArray<IpAddress> addresses)
+    {
+        _index.SetApiServers(slice.Name, addresses);
+        NotifyChange("EndpointSlice", slice.Namespace, slice.Name);
+    }
 
     private void ForgetPod(ObjectKey pod)
     {

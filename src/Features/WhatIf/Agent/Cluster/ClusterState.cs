@@ -49,7 +49,7 @@ internal sealed class ClusterState
             foreach (var address in pod.Info.Addresses)
                 _byAddress.TryAdd(address, pod);
         }
-        Policies = new StatePolicies(policies, objects, LoadBalancerEndpoints(), _byAddress.GetValueOrDefault);
+        Policies = new StatePolicies(policies, objects, _byAddress.GetValueOrDefault);
     }
 
     public ObjectSet Objects { get; }
@@ -96,14 +96,4 @@ internal sealed class ClusterState
         // An address in the pod network without a pod does not answer.
         where pod is not null || !_nodes.IsPodAddress(address.Value)
         select (new End(address.Value, pod, pod?.Node ?? _nodes.OwnerOf(address.Value)), Service.NumberOf(target).First);
-
-    private IEnumerable<LoadBalancerPort> LoadBalancerEndpoints() =>
-        from service in Objects.Services.Values
-        from address in service.LoadBalancerIps
-        from port in service.Ports
-        let number = Service.NumberOf(port)
-        let endpoints = EndpointsOf(service, port, address.IsV6).SelectMany(
-            same => same.Ends, (same, end) => StatePolicies.PeerAt(end.Address, new PortRange(number.Protocol, same.Port))).ToImmutableSortedSet()
-        where !endpoints.IsEmpty
-        select new LoadBalancerPort(StatePolicies.PeerAt(address, number), endpoints, []);
 }

@@ -43,7 +43,7 @@ internal sealed class ObjectSet
     public static ObjectId ApiService { get; } = new(EvaluatedKind.Service, ApiServerService.Namespace, ApiServerService.Name);
 
     public IEnumerable<IpAddress> ApiServers =>
-        (Services.GetValueOrDefault(ApiService)?.Slices ?? []).SelectMany(entry => ServiceReader.Read(entry.Slice)?.Addresses ?? []);
+        (Services.GetValueOrDefault(ApiService)?.Slices ?? []).SelectMany(entry => ApiServerService.AddressesOf(entry.Slice));
 
     public IReadOnlyDictionary<string, ImmutableSortedDictionary<string, string>> Namespaces => _namespaces;
 

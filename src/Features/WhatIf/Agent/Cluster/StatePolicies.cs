@@ -11,15 +11,10 @@ internal sealed class StatePolicies
     private readonly Func<IpAddress, Pod?> _podAt;
     private End _peer;
 
-    /// <param name="loadBalancers">Rules for domain names follow a LoadBalancer IP to its endpoints, and so do all rules with kube-proxy.</param>
-    /// <param name="podAt">Finds those endpoints.</param>
-    public StatePolicies(CompiledPolicies compiled, ObjectSet objects, IEnumerable<LoadBalancerPort> loadBalancers, Func<IpAddress, Pod?> podAt)
+    public StatePolicies(CompiledPolicies compiled, ObjectSet objects, Func<IpAddress, Pod?> podAt)
     {
         (Compiled, _objects, _podAt) = (compiled, objects, podAt);
-        var balanced = loadBalancers.ToArray();
-        var sets = compiled.State.Sets.SetItem(ServiceSets.LoadBalancers, [.. balanced.Select(entry => entry.Service)])
-            .SetItems(balanced.Select(entry => KeyValuePair.Create(ServiceSets.EndpointsOf(entry.Service), entry.Endpoints)));
-        Evaluator = new PolicyEvaluator(compiled.State with { Sets = sets }) { MembersAt = MembersAt };
+        Evaluator = new PolicyEvaluator(compiled.State) { MembersAt = MembersAt };
     }
 
     public CompiledPolicies Compiled { get; }
@@ -34,7 +29,7 @@ internal sealed class StatePolicies
         if (Compiled.Of(subject.PolicyPod, network) is not { } policies)
             return null;
         _peer = peer;
-        return new ServiceEvaluator(Evaluator, []).Evaluate(policies with { Name = subject.Pod!.Info.Name }, direction, connection);
+        return Evaluator.Evaluate(policies with { Name = subject.Pod!.Info.Name }, direction, connection);
     }
 
     /// <summary>Whether a pod's policies allow a connection, and the rule that decides. It is faster, because it does not explain.</summary>

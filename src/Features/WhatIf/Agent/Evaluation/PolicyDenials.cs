@@ -18,7 +18,7 @@ internal sealed class PolicyDenials(TeamView? team)
         if (team?.Hide(failure) is { } hidden)
             return hidden;
         var dependsOnName = request.Domains.IsEmpty && !request.WasDnsRecorded && denial.Direction == PolicyDirection.Egress
-            && RequestedTuples(request, leg, evaluator).Any(connection => evaluator.MayAcceptBefore(denial.Rule, denial.Pod, connection));
+            && RequestedTuples(request, leg).Any(connection => evaluator.MayAcceptBefore(denial.Rule, denial.Pod, connection));
         if (!dependsOnName)
             return failure with { Remedy = RemedyFor(request, leg, evaluator, request.Recorded.QueriedNames ?? []) };
         return request.Recorded.Open
@@ -43,12 +43,12 @@ internal sealed class PolicyDenials(TeamView? team)
     }
 
     /// <summary>The connection's tuples, before or after NAT, whose target the client may have got from DNS.</summary>
-    private static IEnumerable<ConnectionTuple> RequestedTuples(Request request, Leg leg, PolicyEvaluator evaluator)
+    private static IEnumerable<ConnectionTuple> RequestedTuples(Request request, Leg leg)
     {
         var direct = new ConnectionTuple(leg.Client.Address, leg.Server!.Value.Address, request.Flow.Protocol, leg.Port);
         var denial = leg.Failure!.Denial!;
-        ConnectionTuple[] viaHost = (denial.Service ?? denial.Connection) is var seen && seen != direct ? [seen] : [];
-        return evaluator.LoadBalancers.OriginsOf(direct).Concat(viaHost).Concat(leg.Server.Value.Pod is null ? [direct] : []);
+        ConnectionTuple[] viaHost = denial.Connection is var seen && seen != direct ? [seen] : [];
+        return viaHost.Concat(leg.Server.Value.Pod is null ? [direct] : []);
     }
 
     private string? RemedyFor(Request request, Leg leg, PolicyEvaluator evaluator, ImmutableArray<string> names)
@@ -62,12 +62,10 @@ internal sealed class PolicyDenials(TeamView? team)
         }
         if (request.Frontend?.Service == ObjectSet.ApiService)
             return (denial with { IsToApiServer = true }).Remedy;
-        var requested = RequestedTuples(request, leg, evaluator).Where(connection => connection.Target == request.Flow.RequestedAddress);
+        var requested = RequestedTuples(request, leg).Where(connection => connection.Target == request.Flow.RequestedAddress);
         if (!names.IsEmpty && denial.Outcome == PolicyOutcome.NoRule && requested.ToArray() is [var named, ..])
             return PolicyRemedy.ForDomains(evaluator.Evaluate(denial.Pod, PolicyDirection.Egress, named), names) ?? denial.Remedy;
-        return denial is { Outcome: PolicyOutcome.NoRule, Connection.Port: > 0 } && evaluator.LoadBalancers.Contains(denial.Connection.Target)
-            ? PolicyRemedy.ForLoadBalancer(denial)
-            : ForPeer(denial, denial.Connection.Target == leg.Server!.Value.Address ? leg.Server.Value.PolicyPod : null);
+        return ForPeer(denial, denial.Connection.Target == leg.Server!.Value.Address ? leg.Server.Value.PolicyPod : null);
     }
 
     private string? ForPeer(PolicyVerdict denial, Pod? peer)
