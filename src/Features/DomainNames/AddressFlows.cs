@@ -14,7 +14,7 @@ namespace Fabric.DomainNames;
 /// <param name="clausesOf">The clauses of the pod's answers with this address and status.</param>
 /// <param name="cluster">The addresses that get no flows.</param>
 public sealed class AddressFlows(
-    ImmutableArray<IpAddress> sources, Func<IpAddress, DnsAnswerStatus, IEnumerable<DomainClause>> clausesOf, ClusterAddresses cluster)
+    ImmutableArray<IpAddress> sources, Func<IpAddress, DnsAnswerStatus, IEnumerable<DomainClause>> clausesOf, InClusterAddresses cluster)
 {
     private const ushort Syn = 2;
 

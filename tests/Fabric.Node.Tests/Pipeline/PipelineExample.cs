@@ -43,8 +43,6 @@ internal static class PipelineExample
         OwnerId = 3,
     };
 
-    private static readonly PolicyPeer ApiServer = PolicyPeer.Parse("10.96.0.1/32 tcp/443");
-
     /// <summary>What NetworkPolicy default/db adds for the pod db, which has no other flows here.</summary>
     internal static ImmutableArray<Flow> Policy { get; } =
     [
@@ -53,9 +51,7 @@ internal static class PipelineExample
                 .With(new PoliciesChanged("NetworkPolicy default/db was created",
                     [PolicyStates.Rule(1, PolicyDirection.Ingress, ["pods app=web in namespace default"], new PortRange(PortRange.Tcp, 5432))], [],
                     [new PeerSetChanged("pods app=web in namespace default",
-                        [PolicyPeer.Parse("10.244.2.5/32"), PolicyPeer.Parse("fd00:10:244:2::5/128")], []),
-                    new PeerSetChanged(ServiceSets.NonPodServices, [ApiServer], []),
-                    new PeerSetChanged(ServiceSets.EndpointsOf(ApiServer), [PolicyPeer.Parse("172.30.0.9/32 tcp/6443")], [])], [],
+                        [PolicyPeer.Parse("10.244.2.5/32"), PolicyPeer.Parse("fd00:10:244:2::5/128")], [])], [],
                     [new PodPolicies("default", "db", null, false, true, true, [new AppliedRule(1)])], [])))
             .Select(flow => flow with { Cookie = new Cookie(PolicyFeature.FlowKind, 4).Value }),
     ];

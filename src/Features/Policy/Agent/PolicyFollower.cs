@@ -270,7 +270,7 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
         _lastState = now;
         if (PeerNodes.DescribeChange(before, now) is not { } reason)
             return;
-        var (nodes, podNetwork) = (PeerNodes.Of(now), ClusterAddresses.PodNetworkOf(now));
+        var (nodes, podNetwork) = (PeerNodes.Of(now), InClusterAddresses.PodNetworkOf(now));
         EnqueueChange(new(reason), policies => policies.SetNodes(nodes, podNetwork));
     }
 

@@ -18,7 +18,7 @@ public sealed class PolicyEvaluator(PolicyState state)
     public Func<ConnectionTuple, IEnumerable<string>>? NamesOf { get; set; }
 
     /// <summary>The targets that no domain name allows.</summary>
-    public ClusterAddresses Cluster { get; set; } = ClusterAddresses.None;
+    public InClusterAddresses Cluster { get; set; } = InClusterAddresses.None;
 
     /// <summary>Supplies a set's members at one address, for peers that the state's sets don't have. It returns null to leave a set to the state.</summary>
     public Func<string, IpAddress, IEnumerable<PolicyPeer>?>? MembersAt { get; init; }
@@ -26,7 +26,7 @@ public sealed class PolicyEvaluator(PolicyState state)
     /// <summary>Evaluates new connections as a node does, with the names that its pods have resolved.</summary>
     public static PolicyEvaluator Of(NodeState node) => new(node.Policies)
     {
-        Cluster = ClusterAddresses.None.Update(node),
+        Cluster = InClusterAddresses.None.Update(node),
         NamesOf = connection => InstalledFeatures.Of<IResolvedNames>().SelectMany(feature => feature.NamesOf(node, connection)),
     };
 

@@ -62,7 +62,7 @@ public sealed class RecordedVerdictTests
     /// <summary>As the target's node records it.</summary>
     private static TrafficRecord Record(WrittenNode node, TrafficFlow flow, DateTimeOffset at)
     {
-        var ruling = new ServiceEvaluator(new PolicyEvaluator(node.State.Policies), node.State.Bridge.Configured).Evaluate(node.State.Policies.Pods["shop/db"],
+        var ruling = new PolicyEvaluator(node.State.Policies).Evaluate(node.State.Policies.Pods["shop/db"],
             PolicyDirection.Ingress, new ConnectionTuple(flow.TranslatedSource ?? flow.Source.Address, flow.Target.Address, flow.Protocol, flow.Port));
         var ingress = new TrafficDecision(ruling.IsAllowed ? TrafficVerdict.Allowed : TrafficVerdict.Denied, ruling.Reason);
         return new TrafficRecord(at, at, node.Name, node.State.Ordering, flow with { Ingress = ingress }, new TrafficCounts(1));

@@ -72,27 +72,6 @@ public sealed class PolicyEvaluatorTests
         Assert.StartsWith("pod default/new is closed, because the policies that select it are not known yet", ruling.Reason, StringComparison.Ordinal);
     }
 
-    [Theory]
-    [InlineData("", "198.51.100.1/32 udp/53", PolicyOutcome.Accepted)]
-    [InlineData("", "198.51.100.1/32 udp/5353", PolicyOutcome.NoRule)]
-    [InlineData("", "198.51.100.1/32 udp/53, 10.1.2.3/32 udp/53", PolicyOutcome.NoRule)]
-    // The pod's own node.
-    [InlineData("10.1.2.3", "198.51.100.1/32 udp/53, 10.1.2.3/32 udp/53", PolicyOutcome.Accepted)]
-    public void A_service_outside_is_judged_by_each_of_its_endpoints(string node, string endpoints, PolicyOutcome outcome)
-    {
-        var service = PolicyPeer.Parse("10.96.0.10/32 udp/5000");
-        var state = s_state.Apply(2, new PoliciesChanged("a Service", [], [], [new PeerSetChanged(ServiceSets.NonPodServices, [service], []),
-            new PeerSetChanged(ServiceSets.EndpointsOf(service), [.. endpoints.Split(", ").Select(e => PolicyPeer.Parse(e))], [])], [], [], []));
-        var connection = new ConnectionTuple(IpAddress.Parse("10.244.1.20"), service.Block.Network, PortRange.Udp, 5000);
-        var judge = new ServiceEvaluator(new PolicyEvaluator(state), node.Length == 0 ? [] : [IpAddress.Parse(node)]);
-
-        var ruling = judge.Evaluate(state.Pods["default/client"], PolicyDirection.Egress, connection);
-
-        Assert.Equal((outcome, connection), (ruling.Outcome, ruling.Service));
-        Assert.EndsWith($"; the Service at 10.96.0.10 port 5000 forwards to {ruling.Connection.Target} port {ruling.Connection.Port}", ruling.Reason, StringComparison.Ordinal);
-        Assert.Null(judge.Evaluate(state.Pods["default/client"], PolicyDirection.Egress, connection with { Port = 5001 }).Service);
-    }
-
     private static PolicyVerdict Ingress(string pod, string source, string service)
     {
         var port = PortRange.Parse(service);

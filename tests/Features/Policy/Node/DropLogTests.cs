@@ -73,26 +73,6 @@ public sealed class DropLogTests
     });
 
     [Fact]
-    public void A_denied_endpoint_of_a_Service_is_named_with_the_Service()
-    {
-        var service = PolicyPeer.Parse("10.96.0.1/32 tcp/443");
-        var rule = new PolicyRule(1, new PolicyRef("ClusterNetworkPolicy", null, "no-api"), "egress[0]", PolicyDirection.Egress, PolicyTier.Admin, 0,
-            PolicyAction.Deny, null, ["api"], null) { LogsDrops = true };
-        var state = State.With(new PoliciesChanged("b", [rule], [],
-            [
-                new PeerSetChanged("api", [PolicyPeer.Parse("172.18.0.2/32")], []), new PeerSetChanged(ServiceSets.NonPodServices, [service], []),
-                new PeerSetChanged(ServiceSets.EndpointsOf(service), [PolicyPeer.Parse("172.18.0.2/32 tcp/6443")], []),
-            ], [], [new PodPolicies("default", "web", null, false, false, false, [new AppliedRule(1)])], []));
-        Run(async (drops, lines, time) =>
-        {
-            drops.Enqueue(Dropped("10.244.1.11", "10.96.0.1", 443, table: PipelineTable.EgressAdmin));
-            await Task.Delay(TimeSpan.FromSeconds(1), time);
-            Assert.Equal("dropped tcp/443 from pod default/web to 10.96.0.1, egress: denied by ClusterNetworkPolicy no-api, egress[0]; "
-                + "the Service at 10.96.0.1 port 443 forwards to 172.18.0.2 port 6443", Assert.Single(lines));
-        }, state);
-    }
-
-    [Fact]
     public void A_port_that_is_being_removed_no_longer_names_its_address()
     {
         var web = State.Ports.Values.Single(p => p.Request!.Pod!.Name == "web");

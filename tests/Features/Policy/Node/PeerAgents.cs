@@ -51,7 +51,6 @@ internal sealed class PeerAgents(SimulatedTime time)
         };
         var agent = new PeerAgent(time) { Asks = asks };
         var watched = new WatchedPeers(api, new NodeName(name), time, _api.Log<WatchedPeers>(), () => 0);
-        watched.SetClusterCidrs([Cidr.Parse("10.244.0.0/16")]);
         agent.Peers = new SharedPeers(watched, agent, () => agent.IsSingleton, time, _api.Log<SharedPeers>(), () => 0)
         {
             Changed = (_, because) => agent.Reasons.Add(because),

@@ -50,21 +50,6 @@ public sealed class PolicyPlanTests
         Assert.Equal(501, plan.Compute(rest).Values.SelectMany(f => f).Count(f => f.Text.Text.Contains("conjunction(1,2/3)", StringComparison.Ordinal)));
     }
 
-    [Theory]
-    [InlineData("", "10.96.0.0/12")]
-    [InlineData("10.0.0.0/8", "10.96.0.0/12")]
-    [InlineData("10.96.0.0/20,10.100.1.0/24,192.0.2.0/24", "10.100.1.0/24,10.96.0.0/20")]
-    public void Of_the_given_addresses_only_those_are_services_that_the_API_gives_them(string told, string expected)
-    {
-        var addresses = new PeerSetChanged(ServiceSets.ServiceCidrs,
-            [.. told.Split(',', StringSplitOptions.RemoveEmptyEntries).Select(b => PolicyPeer.Parse(b))], []);
-        var isolated = new PodPolicies("default", "db", null, AwaitsPolicies: false, IsIngressIsolated: false, IsEgressIsolated: true, []);
-        var flows = PolicyStates.PolicyFlowsOf(RandomPolicies.Start.With(new PoliciesChanged("a ServiceCIDR", [], [], [addresses], [], [isolated], [])));
-        var services = flows.Where(f => f is { Table: (byte)PipelineTable.EgressAdmin, Priority: 63_000 })
-            .Select(f => $"{f}".Split("ct_nw_dst=")[1].Split(',')[0]);
-        Assert.Equal(expected.Split(','), services.Order(StringComparer.Ordinal));
-    }
-
     [Fact]
     public void A_new_pod_brings_its_policies_in_the_same_change()
     {

@@ -97,8 +97,7 @@ internal sealed class TestCluster
 
     public TestCluster ApiServer(params string[] addresses)
     {
-        Peers.SetEndpoints(ApiServerService.Namespace, ApiServerService.Name,
-            new SliceEndpoints(ApiServerService.Name, [.. addresses.Select(a => IpAddress.Parse(a))], [new NamedPort("https", PortRange.Parse("tcp/6443"))]));
+        Peers.SetApiServers(ApiServerService.Name, [.. addresses.Select(a => IpAddress.Parse(a))]);
         return this;
     }
 

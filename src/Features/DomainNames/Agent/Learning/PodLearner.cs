@@ -11,7 +11,7 @@ internal sealed class PodLearner
     private readonly Dictionary<IpAddress, ImmutableArray<Flow>> _installed = [];
     private readonly HashSet<IpAddress> _changed = [];
     private readonly MessageReader _trustedReader = new(), _untrustedReader = new();
-    private ClusterAddresses _cluster = ClusterAddresses.None;
+    private InClusterAddresses _cluster = InClusterAddresses.None;
 
     /// <param name="changed">See <see cref="AnswerTable"/>.</param>
     public PodLearner(AttachmentId attachment, string pod, DnsOptions options, Action<PodLearner, DnsAnswer, AnswerChange> changed)
@@ -85,7 +85,7 @@ internal sealed class PodLearner
     public void SetConnected(IReadOnlySet<IpAddress>? connected, DateTimeOffset listedAt) => _changed.UnionWith(Answers.SetConnected(connected, listedAt));
 
     /// <summary>Adds the changes that bring the pod's flows up to date, and marks them as sent.</summary>
-    public void TakeChanges(ClusterAddresses cluster, List<FlowMod> changes)
+    public void TakeChanges(InClusterAddresses cluster, List<FlowMod> changes)
     {
         // A node may join with an address that the pod has resolved before.
         if (cluster != _cluster)

@@ -19,20 +19,16 @@ internal sealed class PolicyEvaluator(NodeState state)
         var (own, other) = direction == PolicyDirection.Egress ? (connection.From, connection.To) : (connection.To, connection.From);
         if (PoliciesOn(own, connection.Network) is not { } pod)
             return true;
-        var withNode = connection.Network is null && (direction == PolicyDirection.Egress ? OwnAddresses() : Identities()).Contains(other);
-        if (pod.AwaitsPolicies || (withNode && direction == PolicyDirection.Ingress))
-            return withNode;
-        // What may go to one of several endpoints must be allowed to each, unless the host sends it back to the bridge.
-        if (direction == PolicyDirection.Egress && connection.Network is null && EndpointsOf(connection) is { Count: > 0 } endpoints)
-            return endpoints.All(e => Allows(connection with { To = e.Block.Network, Port = e.Port!.Value.First }, direction));
-        if (direction == PolicyDirection.Egress && connection.Network is null && state.Bridge.Configured!.ServiceCidrs!.Value.Any(c => c.Contains(other)))
+        if (direction == PolicyDirection.Ingress && connection.Network is null && Identities().Contains(other))
             return true;
+        if (pod.AwaitsPolicies)
+            return false;
         var isIsolated = direction == PolicyDirection.Egress ? pod.IsEgressIsolated : pod.IsIngressIsolated;
         if (Decide(PolicyTier.Admin) is { } first && first != PolicyAction.Pass)
             return first == PolicyAction.Accept;
         if (Decide(PolicyTier.NetworkPolicy) is { } action)
             return action == PolicyAction.Accept;
-        return isIsolated ? withNode : Decide(PolicyTier.Baseline) != PolicyAction.Deny;
+        return !isIsolated && Decide(PolicyTier.Baseline) != PolicyAction.Deny;
 
         PolicyAction? Decide(PolicyTier tier) => pod.Rules
             .Select(applied => (applied, Rule: state.Policies.Rules[applied.Rule]))
@@ -51,14 +47,6 @@ internal sealed class PolicyEvaluator(NodeState state)
         bool IsPort(PortRange? port) => port?.Contains(connection.Protocol, connection.Protocol switch { 1 => 8, 58 => 128, _ => connection.Port }) != false;
     }
 
-    private IReadOnlyCollection<PolicyPeer> EndpointsOf(ConnectionTuple connection)
-    {
-        var service = $"{connection.To}/{connection.To.Width} {new PortRange(connection.Protocol, connection.Port)}";
-        return state.Policies.Sets.GetValueOrDefault("services with endpoints outside", []).Any(s => s.ToString() == service)
-            ? state.Policies.Sets.GetValueOrDefault($"endpoints of {service}", [])
-            : [];
-    }
-
     private PodPolicies? PoliciesOn(IpAddress address, NetworkName? network)
     {
         var port = state.Ports.Values.FirstOrDefault(p => p.Request!.Virtual?.Network == network && p.Addresses.Any(a => a.Address == address));
@@ -68,8 +56,4 @@ internal sealed class PolicyEvaluator(NodeState state)
     }
 
     private IEnumerable<IpAddress> Identities() => state.Bridge.Configured!.PodCidrs.Select(c => c.At(2));
-
-    private IEnumerable<IpAddress> OwnAddresses() =>
-        Identities().Concat(state.Bridge.Configured!.PodCidrs.Select(c => c.At(1))).Concat(state.Bridge.Configured.Vteps)
-            .Concat(state.Bridge.Configured.NodeAddresses ?? []);
 }

@@ -70,7 +70,7 @@ public sealed class PolicyVerdictTests
     private static string? CountedOtherwise(NodeState state, ConnectionTuple connection, PacketTrace trace)
     {
         var asked = new Messages.ConnectionTuple(connection.From, connection.To, connection.Protocol, connection.Port);
-        var node = LocalNodeAddresses.Of(state.Bridge.Configured);
+        var node = state.Bridge.Configured!.PodCidrs.Select(GatewayEndpoint.HostSourceOf).ToArray();
         foreach (var (direction, own, other, field) in new[]
         {
             (PolicyDirection.Egress, connection.From, connection.To, RegisterLayout.EgressRule.Field),
@@ -78,8 +78,8 @@ public sealed class PolicyVerdictTests
         })
         {
             var port = state.Ports.Values.FirstOrDefault(p => p.Request!.Virtual?.Network == connection.Network && p.Addresses.Any(a => a.Address == own));
-            // Services and the node have flows of their own.
-            if (port?.Request!.Pod is not { } pod || connection.Network is null && (node.Contains(other) || RandomPolicies.IsService(other))
+            // The node's connections to its pods pass without a rule.
+            if (port?.Request!.Pod is not { } pod || connection.Network is null && direction == PolicyDirection.Ingress && node.Contains(other)
                 || state.Policies.Pods.GetValueOrDefault(PodPolicies.KeyOf(pod.Namespace, pod.Name, connection.Network)) is not { } policies)
                 continue;
             var rule = new Fabric.Policy.PolicyEvaluator(state.Policies).Evaluate(policies, direction, asked)

@@ -26,17 +26,10 @@ internal sealed class RandomPolicies(int seed)
 
     private static readonly string[] Ports = ["tcp", "tcp/80", "tcp/8000-8010", "udp/53", "tcp/1-65535", "sctp/80", "udp", "tcp/65535", "tcp/7999-9000"];
 
-    private static readonly string[] Services = ["10.96.0.1/32 tcp/80", "10.96.0.1/32 tcp/9000", "10.96.0.1/32 udp/53"];
-
-    // The last one is this node's own.
-    private static readonly string[] Outside = ["198.51.100.9/32", "198.51.100.10/32", "203.0.113.1/32", "172.30.0.1/32"];
-
     private readonly Random _random = new(seed);
 
     // For what only TrafficPolicies have. With a generator of its own, it leaves a seed's pods and rules as they are.
     private readonly Random _forms = new(seed + 1000);
-
-    internal static bool IsService(IpAddress address) => Cidr.Parse("10.96.0.0/12").Contains(address);
 
     /// <summary>The node of docs/ovs-pipeline.md in two networks.</summary>
     internal static NodeState Start { get; } = PolicyStates.Of(PolicyStates.BridgeOf(PipelineExample.Network, Cidr.Parse("10.96.0.0/12")) with
@@ -53,12 +46,10 @@ internal sealed class RandomPolicies(int seed)
     {
         var network = One(4) ? Blue : (NetworkName?)null;
         var pod = _random.Next(Pods.Length);
-        switch (_random.Next(11))
+        switch (_random.Next(10))
         {
             case 0:
                 return state.WithoutPod(Pods[pod], network);
-            case 10:
-                return state.With(new PoliciesChanged("a Service", [], [], [.. ServiceChanges(state.Policies)], [], [], []));
             case < 4:
                 return state.WithPod(Pods[pod], 11 + pod, [V4(11 + pod), IpAddress.Parse("fd00:10:244:1::b").Plus((UInt128)pod)], network);
             default:
@@ -78,8 +69,6 @@ internal sealed class RandomPolicies(int seed)
         // Mostly with a pod of this node, at either end.
         var pod = v6 ? addresses[_random.Next(2)] : V4(11 + _random.Next(3));
         var (from, to) = One(2) ? (pod, Of(addresses)) : (Of(addresses), pod);
-        if (!v6 && One(6))
-            return new ConnectionTuple(null, pod, IpAddress.Parse("10.96.0.1"), Of<byte>(6, 6, 17), Of<ushort>(53, 80, 9000));
         // Only the default network has outside peers, and nodes to tell from them.
         var hasNode = Nodes.Any(node => Cidr.Parse(node).Contains(from) || Cidr.Parse(node).Contains(to));
         return new ConnectionTuple(One(4) && !hasNode ? Blue : null, from, to, protocol,
@@ -110,24 +99,6 @@ internal sealed class RandomPolicies(int seed)
         ImmutableArray<PolicyPeer> removed = [.. members.Where(_ => One(3))];
         return new PeerSetChanged(set, [.. Enumerable.Range(0, _random.Next(3)).Select(_ =>
             new PolicyPeer(Cidr.Parse(Of(Blocks)), One(5) ? Port() : null)).Except(removed)], removed);
-    }
-
-    /// <summary>Services with endpoints outside of the pods' addresses, whose endpoints may come later.</summary>
-    private IEnumerable<PeerSetChanged> ServiceChanges(PolicyState policies)
-    {
-        yield return Replaced(ServiceSets.NonPodServices, Services.Where(_ => !One(4)));
-        foreach (var service in Services.Where(_ => One(2)))
-        {
-            yield return Replaced($"endpoints of {service}", Outside.Where(_ => One(2))
-                .Select(a => $"{a} {(service.Contains("udp", StringComparison.Ordinal) ? "udp" : "tcp")}/{Of("53", "80", "8000", "8011")}"));
-        }
-
-        PeerSetChanged Replaced(string set, IEnumerable<string> members)
-        {
-            ImmutableSortedSet<PolicyPeer> now = [.. members.Select(m => PolicyPeer.Parse(m))];
-            var before = policies.Sets.GetValueOrDefault(set, []);
-            return new PeerSetChanged(set, [.. now.Except(before)], [.. before.Except(now)]);
-        }
     }
 
     private PolicyRule Rule()

@@ -110,7 +110,7 @@ public sealed class TrafficPolicyTrafficTests(PipelineLab lab) : IClassFixture<P
     [SkippableFact]
     public async Task An_api_server_on_another_node_is_reached_and_reaches_a_webhook()
     {
-        _peers.SetEndpoints("default", "kubernetes", new SliceEndpoints("kubernetes", [IpAddress.Parse(lab.Node2.Address)], []));
+        _peers.SetApiServers("kubernetes", [IpAddress.Parse(lab.Node2.Address)]);
 
         await ApplyAsync("""  "ingress": [{"from": [{"apiServer": {}}]}], "egress": [{"to": [{"apiServer": {}}]}]  """);
 

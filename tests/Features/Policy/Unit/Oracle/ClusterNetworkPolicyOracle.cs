@@ -56,7 +56,7 @@ internal static class ClusterNetworkPolicyOracle
     private static bool IsPeer(JsonNode peer, Side side, ApiObjects cluster) =>
         // networks: by address, whoever has it.
         peer.Items("networks").Any(block => AddressBlock.Has(block.GetValue<string>(), [], side))
-        // nodes: the nodes that it selects, by the addresses in their status.
+        // nodes: the nodes that it selects, at any of their addresses.
         || peer["nodes"] is { } nodes && cluster.Of("Node").Any(node => LabelSelector.Selects(nodes, node.Labels())
             && (node.Name() == side.NodeAmongPods?.Name
                 || node["status"].Items("addresses").Any(address => address.Text("address") == side.OtherAddress.ToString())))

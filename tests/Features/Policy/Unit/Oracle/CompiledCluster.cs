@@ -37,12 +37,8 @@ internal sealed class CompiledCluster(params IEnumerable<LabNode> nodes)
             case "Namespace":
                 _peers.SetNamespace(o.Name(), CompiledNode.LabelsOf(o));
                 break;
-            case "Service":
-                _peers.SetService(o.Namespace()!, o.Name(), ServiceReader.Read(o.Deserialize(ServiceObject.Resource.Json)!));
-                break;
             case "EndpointSlice":
-                _peers.SetClusterCidrs(PodBlocks);
-                _peers.SetEndpoints(o.Namespace()!, o.Name(), ServiceReader.Read(o.Deserialize(EndpointSliceObject.Resource.Json)!));
+                _peers.SetApiServers(o.Name(), ApiServerService.AddressesOf(o.Deserialize(EndpointSliceObject.Resource.Json)!));
                 break;
             case "Pod" when CompiledNode.PodOf(o) is { } pod:
                 _peers.SetPod(pod);
@@ -59,10 +55,8 @@ internal sealed class CompiledCluster(params IEnumerable<LabNode> nodes)
     {
         if (o.Text("kind") == "Pod")
             _peers.RemovePod(o.Namespace()!, o.Name());
-        else if (o.Text("kind") == "Service")
-            _peers.SetService(o.Namespace()!, o.Name(), null);
         else if (o.Text("kind") == "EndpointSlice")
-            _peers.SetEndpoints(o.Namespace()!, o.Name(), null);
+            _peers.SetApiServers(o.Name(), []);
         foreach (var node in _nodes.Values)
             node.Remove(o);
     }

@@ -25,7 +25,7 @@ internal sealed class CompiledNode(LabNode node, CompiledNode? before = null)
     {
         switch (o.Text("kind"))
         {
-            case "Node" or "Service" or "EndpointSlice":
+            case "Node" or "EndpointSlice":
                 break;
             case "Namespace":
                 _policies.SetNamespace(o.Name(), LabelsOf(o));
@@ -63,18 +63,14 @@ internal sealed class CompiledNode(LabNode node, CompiledNode? before = null)
     {
         foreach (var selector in changedSets.Where(_policies.FollowedSelectors.Contains))
             _policies.SetMembers(selector, peers.Members(selector));
-        // Which Services have endpoints outside says which endpoints to follow.
-        while (!ReferenceEquals(_followed, _policies.FollowedSelectors))
-        {
-            var (before, @new) = (_followed, _policies.FollowedSelectors.Except(_followed));
-            _followed = _policies.FollowedSelectors;
-            foreach (var selector in @new)
-                peers.Follow(selector);
-            foreach (var selector in before.Except(_followed))
-                peers.Unfollow(selector);
-            foreach (var selector in @new)
-                _policies.SetMembers(selector, peers.Members(selector));
-        }
+        var (previous, added) = (_followed, _policies.FollowedSelectors.Except(_followed));
+        _followed = _policies.FollowedSelectors;
+        foreach (var selector in added)
+            peers.Follow(selector);
+        foreach (var selector in previous.Except(_followed))
+            peers.Unfollow(selector);
+        foreach (var selector in added)
+            _policies.SetMembers(selector, peers.Members(selector));
         var change = _policies.ChangeFrom(State, because);
         // The state is folded from what the journal has stored.
         if (!change.IsEmpty)

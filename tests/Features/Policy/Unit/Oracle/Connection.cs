@@ -15,14 +15,6 @@ internal sealed record Connection(IPAddress Source, IPAddress Destination, strin
     /// <summary>The virtual network that it is on; null: the default network.</summary>
     public string? Network { get; init; }
 
-    /// <summary>The pod has asked a Service, and its host has put the address of an endpoint into the packet.</summary>
+    /// <summary>The pod has asked a Service of another proxy, and its host has put the address of an endpoint into the packet.</summary>
     public bool IsToService { get; init; }
-
-    /// <summary>The packet still has a Service's address, for which the host is to put that of an endpoint.</summary>
-    public bool IsToServiceAddress { get; init; }
-
-    public override string ToString() =>
-        $"{Protocol} {Source} -> {Destination}{(Protocol == "ICMP" ? "" : $" port {Port}")}"
-        + (FromNode is null ? "" : $", begun by {FromNode}") + (ToNode is null ? "" : $", which is {ToNode}")
-        + (Network is null ? "" : $", on network {Network}") + (IsToService ? ", by a Service" : "");
 }

@@ -13,7 +13,7 @@ internal static class ExpectedCoverage
 
     public static IReadOnlyList<string> All { get; } =
     [
-        "service allowed", "service denied",
+        "to the own node allowed", "to the own node denied",
         .. from direction in new[] { "ingress", "egress" }
            from outcome in new[] { "allowed", "denied" }
            select $"{direction} {outcome} by TrafficPolicy",

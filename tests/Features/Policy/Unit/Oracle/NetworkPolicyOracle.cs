@@ -12,9 +12,6 @@ internal static class NetworkPolicyOracle
         var isolating = cluster.Of("NetworkPolicy").Concat(cluster.Of("MultiNetworkPolicy")).Where(policy => IsIsolating(policy, side)).ToList();
         if (isolating.Count == 0)
             return null;
-        // The concept's exception: a pod's traffic with its own node is always allowed.
-        if (!side.IsIngress && side.Connection.ToNode == side.Node)
-            return new Decision(true, "NetworkPolicy", "it goes to the pod's own node", []);
         // ingress, egress: one rule of one policy is enough. Policies only ever add to what is allowed.
         foreach (var policy in isolating)
         {

@@ -12,20 +12,11 @@ internal sealed class PolicyOracle(ApiObjects cluster)
 {
     public Verdict Judge(Connection connection)
     {
-        if (connection.IsToServiceAddress)
-            return new Verdict(JudgeService(connection), Decision.NoPod);
         var client = cluster.InterfaceAt(connection.Source, connection.Network);
         var server = cluster.InterfaceAt(connection.Destination, connection.Network);
         return new Verdict(
             client is null ? Decision.NoPod : Decide(new Side(client, "egress", "to", connection, connection.Destination, server, server?.Pod)),
             server is null ? Decision.NoPod : Decide(new Side(server, "ingress", "from", connection, connection.Source, client, server.Pod)));
-    }
-
-    /// <summary>Nobody knows which endpoint the host will choose, so the policies must allow each that it does not send back to the bridge.</summary>
-    private Decision JudgeService(Connection connection)
-    {
-        var endpoints = ServiceOracle.Outside(cluster, connection).Select(c => Judge(c with { IsToServiceAddress = false }).Egress).ToList();
-        return endpoints.Find(e => e.IsAllowed == false) ?? endpoints.Find(e => e.IsAllowed is null) ?? endpoints.FirstOrDefault(Decision.Unforbidden);
     }
 
     /// <summary>Asks tier by tier; the first that decides has the last word. What nobody decides is allowed.</summary>

@@ -70,13 +70,13 @@ public sealed class PolicyOracleTests
         Policy("NetworkPolicy", "shop", "nobody", "{}"), Policy("NetworkPolicy", "shop", "all", """{"ingress":[{}]}""")).IsAllowed);
 
     [Fact]
-    public void An_isolated_pod_and_its_own_node_reach_each_other()
+    public void A_node_reaches_its_isolated_pod_but_the_pod_does_not_reach_the_node()
     {
         var oracle = new PolicyOracle(new ApiObjects([.. Cluster, Policy("NetworkPolicy", "shop", "p", """{"policyTypes":["Ingress","Egress"]}""")]));
         var (pod, node) = (IPAddress.Parse(Db), IPAddress.Parse("172.30.0.2"));
         Assert.True(oracle.Judge(new Connection(node, pod, "TCP", 5432) { FromNode = "node-2" }).IsAllowed);
         Assert.False(oracle.Judge(new Connection(node, pod, "TCP", 5432) { FromNode = "node-3" }).IsAllowed);
-        Assert.True(oracle.Judge(new Connection(pod, node, "TCP", 10250) { ToNode = "node-2" }).IsAllowed);
+        Assert.False(oracle.Judge(new Connection(pod, node, "TCP", 10250) { ToNode = "node-2" }).IsAllowed);
         Assert.False(oracle.Judge(new Connection(pod, node, "TCP", 10250) { ToNode = "node-3" }).IsAllowed);
     }
 

@@ -1,4 +1,3 @@
-using System.Net;
 using Fabric.Messages;
 
 namespace Fabric.Policy.Tests.Oracle;
@@ -9,7 +8,7 @@ internal static class PolicyStateJudge
     /// <summary>Whether a pod's rules allow a connection in a direction.</summary>
     /// <param name="pod">The pod's key, as <see cref="PodPolicies.Key"/>.</param>
     /// <param name="peer">The other end.</param>
-    /// <param name="isOwnNode">The other end is the pod's own node, which no rule names.</param>
+    /// <param name="isOwnNode">The other end is the pod's own node, which always reaches it.</param>
     public static bool Allows(PolicyState state, string pod, PolicyDirection direction, IpAddress peer, bool isOwnNode, string protocol, ushort port)
     {
         if (!state.Pods.TryGetValue(pod, out var policies) || isOwnNode && direction == PolicyDirection.Ingress)
@@ -24,19 +23,7 @@ internal static class PolicyStateJudge
         var isIsolated = direction == PolicyDirection.Ingress ? policies.IsIngressIsolated : policies.IsEgressIsolated;
         return First(matching, PolicyTier.Admin)
             ?? First(matching, PolicyTier.NetworkPolicy)
-            ?? (isIsolated ? isOwnNode : First(matching, PolicyTier.Baseline) ?? true);
-    }
-
-    /// <summary>The connections that the host may make of one to a Service, as far as they leave the pods' addresses.</summary>
-    public static IEnumerable<Connection> Outside(PolicyState state, Connection connection)
-    {
-        var service = $"{IpAddress.From(connection.Destination)}/{connection.Destination.GetAddressBytes().Length * 8} {connection.Protocol.ToLowerInvariant()}/{connection.Port}";
-        return state.Sets.GetValueOrDefault("services with endpoints outside", []).All(s => s.ToString() != service) ? []
-            : state.Sets[$"endpoints of {service}"].Select(e => connection with
-            {
-                IsToServiceAddress = false, Destination = IPAddress.Parse(e.Block.Network.ToString()), Port = e.Port!.Value.First,
-                ToNode = LabNode.All.FirstOrDefault(node => node.Address.ToString() == e.Block.Network.ToString())?.Name,
-            });
+            ?? (!isIsolated && First(matching, PolicyTier.Baseline) != false);
     }
 
     private static bool? First(List<PolicyRule> matching, PolicyTier tier) =>

@@ -7,7 +7,6 @@ internal sealed class RandomChanges(Random random)
 {
     private readonly RandomObjects _objects = new(random);
     private readonly RandomPolicies _policies = new(random);
-    private readonly RandomServices _services = new(random);
 
     /// <summary>The next change: an object that comes or is another now, or one that is gone.</summary>
     public (JsonObject? Set, JsonObject? Removed) Next(ApiObjects cluster)
@@ -22,17 +21,17 @@ internal sealed class RandomChanges(Random random)
             < 50 when pods.Length < 15 => NewPod(cluster),
             < 60 => (_objects.Relabelled(random.One([.. cluster.Of("Namespace")])), null),
             < 65 => (_objects.Relabelled(random.One([.. cluster.Of("Node")])), null),
-            < 70 => ServiceChange(cluster),
+            < 70 => ApiServerChange(cluster),
             < 78 when policies.Length > 0 => (null, random.One(policies)),
             // A number that is in use already means another content, if the draw gives the same kind.
             _ => (_policies.Any(random.Next(10)), null),
         };
     }
 
-    private (JsonObject? Set, JsonObject? Removed) ServiceChange(ApiObjects cluster)
+    private (JsonObject? Set, JsonObject? Removed) ApiServerChange(ApiObjects cluster)
     {
-        var service = _services.Any();
-        return random.In(30) && cluster.All.FirstOrDefault(o => o.Key() == service.Key()) is { } old ? (null, old) : (service, null);
+        var slice = RandomApiServers.Slice(random);
+        return random.In(30) && cluster.All.FirstOrDefault(o => o.Key() == slice.Key()) is { } old ? (null, old) : (slice, null);
     }
 
     /// <summary>A new pod, or the end of the one that has its name: a StatefulSet's next pod has the same.</summary>

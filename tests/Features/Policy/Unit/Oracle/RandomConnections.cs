@@ -29,16 +29,16 @@ internal sealed class RandomConnections(Random random, ApiObjects cluster)
                 return To(pod.Address, null, random.One(Alike(RandomPolicies.Outside, v6)));
             case < 22:
                 return To(node.Identity(v6), pod.Pod, pod.Address) with { FromNode = node.Name };
-            case < 28 when !v6:
-                return To(pod.Address, null, node.Address) with { ToNode = node.Name };
-            case < 32 when pod.Pod["spec"].Text("nodeName") is var own && own != node.Name:
+            case < 30 when Alike(node.Addresses, v6) is { Length: > 0 } addresses:
+                return To(pod.Address, null, random.One(addresses)) with { ToNode = node.Name };
+            case < 36:
                 return To(pod.Address, null, random.In(50) ? node.Identity(v6) : node.Gateway(v6)) with { ToNode = node.Name };
-            case < 32:
-                // Somebody who has asked a NodePort.
+            case < 38:
+                // A client that a node of the last release has masqueraded.
                 return To(node.Gateway(v6), pod.Pod, pod.Address);
-            case < 48 when ServicesOf(v6) is { Length: > 0 } services:
-                var (address, port) = random.One(services);
-                return new Connection(pod.Address, address, port.Text("protocol") ?? "TCP", port["port"]!.GetValue<int>()) { IsToServiceAddress = true };
+            case < 42:
+                // A ClusterIP that the bridge does not translate.
+                return To(pod.Address, null, IPAddress.Parse(v6 ? "fd00:10:96::a" : "10.96.0.10"));
             default:
                 var others = _pods.Where(other => other.Pod != pod.Pod
                     && (other.Network, other.Address.AddressFamily) == (pod.Network, pod.Address.AddressFamily)).ToArray();
@@ -47,16 +47,6 @@ internal sealed class RandomConnections(Random random, ApiObjects cluster)
                 return To(random.One(others).Address, pod.Pod, pod.Address) with { Network = pod.Network, IsToService = pod.Network is null && random.In(15) };
         }
     }
-
-    private (IPAddress Address, JsonNode Port)[] ServicesOf(bool v6) =>
-    [
-        .. from service in cluster.Of("Service")
-           from text in service["spec"].Items("clusterIPs")
-           let address = IPAddress.TryParse(text.GetValue<string>(), out var ip) ? ip : null
-           where address is not null && address.GetAddressBytes().Length == 16 == v6
-           from port in service["spec"].Items("ports")
-           select (address, port),
-    ];
 
     private static IPAddress[] Alike(IEnumerable<IPAddress> addresses, bool v6) => [.. addresses.Where(a => a.GetAddressBytes().Length == 16 == v6)];
 

@@ -33,7 +33,7 @@ internal sealed class RandomObjects(Random random)
             cluster = cluster.With(Pod(cluster, random.One(Namespaces), $"pod-{i}"));
         for (var i = random.Next(2, 11); i > 0; i--)
             cluster = cluster.With(policies.Any(i));
-        return new RandomServices(random).Some().Aggregate(cluster, (all, service) => all.With(service));
+        return cluster.With(RandomApiServers.Slice(random));
     }
 
     public JsonObject Namespace(string name)

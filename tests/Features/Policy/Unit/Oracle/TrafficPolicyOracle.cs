@@ -24,8 +24,7 @@ internal static class TrafficPolicyOracle
         var isolating = Selecting(side, cluster).Where(policy => policy["spec"]!["isolate"] is null
             ? policy["spec"].Items(side.Rules).Any()
             : policy["spec"].Items("isolate").Any(direction => $"{direction}" == (side.IsIngress ? "Ingress" : "Egress"))).ToList();
-        var isToOwnNode = !side.IsIngress && side.Connection.ToNode == side.Node;
-        return isolating.Count == 0 ? null : new Decision(isToOwnNode, "TrafficPolicy", $"{isolating[0].Key()} isolates the pod", []);
+        return isolating.Count == 0 ? null : new Decision(false, "TrafficPolicy", $"{isolating[0].Key()} isolates the pod", []);
     }
 
     private static IEnumerable<JsonObject> Selecting(Side side, ApiObjects cluster) => cluster.Of("TrafficPolicy").Concat(cluster.Of("ClusterTrafficPolicy"))
@@ -46,7 +45,7 @@ internal static class TrafficPolicyOracle
         if (peer["nodeSelector"] is { } nodes)
             return cluster.Of("Node").Any(each => each.Name() == node?.Name && LabelSelector.Selects(nodes, each.Labels()));
         if (peer["apiServer"] is not null)
-            return ApiServers(cluster).Any(server => server.Equals(side.OtherAddress) || side.NodeAmongPods?.Addresses.Contains(server) == true);
+            return ApiServers(cluster).Any(server => server.Equals(side.OtherAddress) || node?.Addresses.Contains(server) == true);
         if (peer["outside"] is { } outside)
             return node is null && IsOutside(outside, side);
         return side.Other is { Pod: var pod } && IsPod(peer, pod, policy, cluster);

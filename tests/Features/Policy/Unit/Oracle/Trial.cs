@@ -25,8 +25,8 @@ internal sealed class Trial(ApiObjects cluster, CompiledCluster compiled, IReadO
         coverage?.Count("connections");
         coverage?.Count("egress", verdict.Egress);
         coverage?.Count("ingress", verdict.Ingress);
-        if (connection.IsToServiceAddress && verdict.Egress.Read.Length > 0)
-            coverage?.Count($"service {(verdict.IsAllowed == true ? "allowed" : "denied")}");
+        if (connection.ToNode is { } node && node == NodeOf(connection.Source) && verdict.Egress.Read.Length > 0)
+            coverage?.Count($"to the own node {(verdict.IsAllowed == true ? "allowed" : "denied")}");
         // Where the API leaves it open, the flows may do either.
         if (verdict.IsAllowed is not { } allowed)
             return null;
@@ -55,12 +55,11 @@ internal sealed class Trial(ApiObjects cluster, CompiledCluster compiled, IReadO
     private bool IsPossible(Connection connection, ApiObjects smaller) => new[] { connection.Source, connection.Destination }.All(address =>
         cluster.InterfaceAt(address, connection.Network)?.Pod.Key() == smaller.InterfaceAt(address, connection.Network)?.Pod.Key());
 
-    private bool Allows(Connection connection) => connection.IsToServiceAddress
-        ? PolicyStateJudge.Outside(compiled[NodeOf(connection.Source)].State, connection).All(Allows)
-        : Allows(connection, PolicyDirection.Egress, connection.Source, connection.Destination, connection.ToNode)
+    private bool Allows(Connection connection) =>
+        Allows(connection, PolicyDirection.Egress, connection.Source, connection.Destination, connection.ToNode)
         && Allows(connection, PolicyDirection.Ingress, connection.Destination, connection.Source, connection.FromNode);
 
-    private LabNode NodeOf(IPAddress pod) => LabNode.Of(cluster.InterfaceAt(pod, null)!.Pod["spec"].Text("nodeName"));
+    private string? NodeOf(IPAddress pod) => cluster.InterfaceAt(pod, null)?.Pod["spec"].Text("nodeName");
 
     private bool Allows(Connection connection, PolicyDirection direction, IPAddress own, IPAddress other, string? node)
     {
