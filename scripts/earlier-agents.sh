@@ -8,7 +8,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 . scripts/step.sh
 
 # The newest first.
-releases=(e6382915 aa927ab3 4a22366a 1709fa84)
+releases=(c68c1500 e6382915 aa927ab3 4a22366a 1709fa84)
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/fabric/agents
 format_file=src/Fabric.Messages/Entities/FormatLevel.cs
 

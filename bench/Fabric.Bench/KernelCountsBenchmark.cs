@@ -15,8 +15,6 @@ internal static partial class KernelCountsBenchmark
 {
     private const int RoundTrips = 200;
 
-    private const string ProxiedIp = "10.97.0.1";
-
     private static readonly TimeSpan s_deadline = TimeSpan.FromSeconds(60);
 
     public static Task RunAsync(Results results) => LabDatapath.Default.IsKernel ? MeasureAsync(results) : Guest.RunAsync(results, null, "counts");
@@ -39,10 +37,6 @@ internal static partial class KernelCountsBenchmark
         // The datapath's flows of the first connection would still send the Service's packets to the host, until they are revalidated.
         node.Node.Ovs.Appctl("revalidator/purge");
         Count("Service by Fabric", clusterIp, 80);
-        // The agent does not know this Service, so its packets go to the host, as all do with --services off.
-        using var proxy = new LabKubeProxy(node.Node, KubeProxyMode.Nftables) { ClusterCidrs = ("10.128.0.0/9", "fd00:10:244::/48") };
-        proxy.Program([new KubeProxyService("bench/proxied", ProxiedIp, 80, new KubeProxyEndpoint(address, MadeUpServices.Port, node.Node.Name))]);
-        Count("Service by kube-proxy", ProxiedIp, 80);
         return Task.FromResult(0L);
 
         void Count(string path, string target, int port)

@@ -3,7 +3,7 @@ using Fabric.Messages;
 
 namespace Fabric.Entities;
 
-/// <summary>The addresses at which a node's pods reach the node itself. NetworkPolicies never block this traffic.</summary>
+/// <summary>The addresses at which a node's pods reach the node itself.</summary>
 public static class LocalNodeAddresses
 {
     /// <param name="bridge">Null: the node has no pods yet.</param>

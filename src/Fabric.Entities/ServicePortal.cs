@@ -22,6 +22,12 @@ public readonly record struct ServicePortal(IpAddress Address, ushort Port)
     /// <summary>The source address that hostNetwork endpoints see. Replies to it return through the bridge.</summary>
     public static IpAddress SnatAddress(bool isV6) => Subnet(isV6).At(3);
 
+    /// <summary>The source address under which conntrack chooses another port for an external client. No packet leaves the bridge with it.</summary>
+    public static IpAddress RemapAddress(bool isV6) => Subnet(isV6).At(5);
+
+    /// <summary>The addresses of all portals.</summary>
+    public static Cidr Addresses(bool isV6) => new(Subnet(isV6).At(FirstAddressIndex), Subnet(isV6).Network.Width - 6);
+
     /// <param name="isRestricted">True for LoadBalancer IPs that are limited by <c>loadBalancerSourceRanges</c>.</param>
     public static ServicePortal Of(uint frontend, bool isV6, bool isRestricted)
     {

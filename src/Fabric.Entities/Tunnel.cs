@@ -63,5 +63,6 @@ public sealed class Tunnel : IEntity<Tunnel.State>
     public static bool AreEqual(TunnelEvent.TunnelOpened? left, TunnelEvent.TunnelOpened right) =>
         left is not null && left.Peer == right.Peer && left.PeerUid == right.PeerUid && left.Key == right.Key && left.RoutedVni == right.RoutedVni
         && left.Vteps.SequenceEqual(right.Vteps) && left.PodCidrs.SequenceEqual(right.PodCidrs)
-        && (left.Addresses ?? []).SequenceEqual(right.Addresses ?? []) && (left.VtepMacs ?? []).SequenceEqual(right.VtepMacs ?? []);
+        && (left.Addresses ?? []).SequenceEqual(right.Addresses ?? []) && (left.VtepMacs ?? []).SequenceEqual(right.VtepMacs ?? [])
+        && PodHostPort.AreSame(left.HostPorts, right.HostPorts);
 }

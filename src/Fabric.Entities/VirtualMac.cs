@@ -13,4 +13,7 @@ public static class VirtualMac
 
     /// <summary>The source MAC that tells the host to reject a packet, because its Service has no endpoints.</summary>
     public static MacAddress RejectMarker { get; } = new(0x0A_FA_B0_00_00_02);
+
+    /// <summary>The source MAC that tells a peer that a tunneled packet has an external client's address.</summary>
+    public static MacAddress RelayMarker { get; } = new(0x0A_FA_B0_00_00_05);
 }

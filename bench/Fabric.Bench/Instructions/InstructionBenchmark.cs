@@ -36,24 +36,16 @@ internal static class InstructionBenchmark
                 baseline[kind] = (Repeat(rounds, path.CountPacket), Repeat(rounds, path.CountConnection));
             }
         }
-        await CompareAsync("off", kind => kind.HasService ? "Service by kube-proxy" : "pod to pod");
-        await CompareAsync("all", kind => kind.HasService ? "Service by Fabric" : null);
-
-        async Task CompareAsync(string services, Func<PathKind, string?> nameOf)
+        Results.Progress("starting Fabric beside kube-proxy …");
+        await using var fabric = await SmallCluster.StartFabricAsync();
+        foreach (var path in fabric.Paths.Values)
+            path.WaitUntilServed();
+        foreach (var (kind, path) in fabric.Paths)
         {
-            Results.Progress($"starting Fabric with --services {services} …");
-            await using var fabric = await SmallCluster.StartFabricAsync(services);
-            foreach (var path in fabric.Paths.Values)
-                path.WaitUntilServed();
-            foreach (var (kind, path) in fabric.Paths)
-            {
-                if (nameOf(kind) is not { } name)
-                    continue;
-                var first = Repeat(rounds, path.CountFirstConnection);
-                results.Add(Row($"{kind}, {name}: a packet", Repeat(rounds, path.CountPacket), baseline[kind].Packet, 1));
-                results.Add(Row("  a new connection", Repeat(rounds, path.CountConnection), baseline[kind].Connection, 1));
-                results.Add(Row("  the first one, with upcalls", first, baseline[kind].Connection, null));
-            }
+            var first = Repeat(rounds, path.CountFirstConnection);
+            results.Add(Row($"{kind}, {(kind.HasService ? "Service" : "pod to pod")}: a packet", Repeat(rounds, path.CountPacket), baseline[kind].Packet, 1));
+            results.Add(Row("  a new connection", Repeat(rounds, path.CountConnection), baseline[kind].Connection, 1));
+            results.Add(Row("  the first one, with upcalls", first, baseline[kind].Connection, null));
         }
     }
 

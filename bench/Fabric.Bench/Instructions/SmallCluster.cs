@@ -40,21 +40,21 @@ internal sealed class SmallCluster : IAsyncDisposable
         nodes[0].AddPeer(nodes[1]);
         nodes[1].AddPeer(nodes[0]);
         foreach (var node in nodes)
-            cluster.Register(node.Node.Name, node.Node, hasKubeProxy: true);
+            cluster.Register(node.Node.Name, node.Node);
         cluster.AddPods(wire, [.. nodes.Select(node => node.Cni)]);
     });
 
-    /// <param name="services">The agents' option of that name. With <c>off</c>, kube-proxy runs beside them.</param>
-    public static Task<SmallCluster> StartFabricAsync(string services) => StartAsync(cluster =>
+    /// <summary>The default installation, beside kube-proxy.</summary>
+    public static Task<SmallCluster> StartFabricAsync() => StartAsync(cluster =>
     {
         // Remoting changes no flow or rule, and takes long to start in the guest.
         var first = cluster.Keep(new FabricNode(LabDatapath.Kernel, null,
-            "--kubernetes", cluster.KubeconfigPath, "--services", services, "--remoting-address", "off",
+            "--kubernetes", cluster.KubeconfigPath, "--remoting-address", "off",
             "--cluster-cidr", $"{PodCidr},{PodCidrV6}", "--node-prefix-length", "24", "--service-cidr", "10.96.0.0/16,fd00:10:96::/112"));
         FabricNode[] nodes = [first, cluster.Keep(first.AddPeer())];
         foreach (var node in nodes)
         {
-            cluster.Register(node.Name, node.Node, hasKubeProxy: services == "off");
+            cluster.Register(node.Name, node.Node);
             node.StartAgent();
         }
         cluster.AddPods(first.Underlay, [.. nodes.Select(node => node.Cni)]);
@@ -95,7 +95,7 @@ internal sealed class SmallCluster : IAsyncDisposable
         JsonNode.Parse(pod.Ip("-json", isV6 ? "-6" : "-4", "address", "show", "eth0"))![0]!["addr_info"]!.AsArray()
             .First(address => $"{address!["scope"]}" == "global")!["local"]!.ToString());
 
-    private void Register(string name, LabNode node, bool hasKubeProxy)
+    private void Register(string name, LabNode node)
     {
         _nodes.Add((name, node));
         _state.LoadText($$"""
@@ -107,9 +107,7 @@ internal sealed class SmallCluster : IAsyncDisposable
         node.Namespace.Ip("-4", "route", "add", "default", "dev", LabNode.UnderlayNic);
         node.Namespace.Ip("-6", "route", "add", "default", "dev", LabNode.UnderlayNic);
         Keep(new LabRelay(node.Namespace, IPAddress.Loopback, _apiPort, _apiPort));
-        if (!hasKubeProxy)
-            return;
-        // In its default mode, iptables. The size of the conntrack table can't be set from a namespace.
+        // kube-proxy in its default mode, iptables. The size of the conntrack table can't be set from a namespace.
         Keep(new AgentProcess(
         [
             "ip", "netns", "exec", node.Namespace.Name, KubeProxy!, "--kubeconfig", KubeconfigPath, "--kube-api-content-type", "application/json",

@@ -92,6 +92,17 @@ public sealed class ClusterLink(
     /// <summary>Whether the store has stopped delivering a stream's events.</summary>
     public bool IsInterrupted(PersistenceId stream) => _connectivity.IsInterrupted(stream.ToString());
 
+    /// <inheritdoc cref="NodeLeaseRecord.HostPorts"/>
+    public ImmutableArray<PodHostPort>? HostPorts
+    {
+        get;
+        set
+        {
+            field = value;
+            _participant?.HostPorts = value;
+        }
+    }
+
     /// <summary>Publishes this node's interfaces to the cluster, now or when the node joins.</summary>
     public void PublishInterfaces(ImmutableArray<NodeInterface> interfaces)
     {
@@ -145,6 +156,7 @@ public sealed class ClusterLink(
             Controllers = features.Controllers,
             Dependencies = Dependencies,
             Counters = Counters,
+            HostPorts = HostPorts,
             JoinDelayed = reason => local.MembershipStatus.JoinDelay = reason,
             LeaseAcquired = OnLeaseAcquired,
         };

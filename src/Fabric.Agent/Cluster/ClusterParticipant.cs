@@ -54,6 +54,17 @@ public sealed class ClusterParticipant(IClusterStore store, NodeParameters node,
         }
     } = ImmutableSortedDictionary<string, int>.Empty;
 
+    /// <inheritdoc cref="NodeLeaseRecord.HostPorts"/>
+    public ImmutableArray<PodHostPort>? HostPorts
+    {
+        get;
+        set
+        {
+            field = value;
+            _lease?.PublishHostPorts(value);
+        }
+    }
+
     /// <summary>The current incarnation. It exceeds that of the agent's start after a rejoin, or after the node has replaced another of its name.</summary>
     public long Incarnation => _incarnation;
 
@@ -142,6 +153,7 @@ public sealed class ClusterParticipant(IClusterStore store, NodeParameters node,
         if (_interfaces is { } interfaces)
             lease.PublishInterfaces(interfaces);
         lease.PublishCounters(Counters);
+        lease.PublishHostPorts(HostPorts);
         try
         {
             _record = await lease.AcquireAsync(membership);

@@ -111,7 +111,10 @@ public sealed class MeshFollower(NodeParameters node, IEntityHost host, NodeProj
         foreach (var peer in Peers(state).Where(peer => !IsOpen(open, peer)))
         {
             var opened = new TunnelEvent.TunnelOpened(
-                peer.Node, peer.NodeUid, peer.Vteps, peer.PodCidrs, joined?.Network, RoutedVni: RoutedVni, Addresses: peer.Addresses);
+                peer.Node, peer.NodeUid, peer.Vteps, peer.PodCidrs, joined?.Network, RoutedVni: RoutedVni, Addresses: peer.Addresses)
+            {
+                HostPorts = peer.HostPorts,
+            };
             yield return new TunnelChange(peer.Node, new Tunnel.Command.Open(opened), CauseOf(peer.Node.Value));
         }
     }
@@ -119,7 +122,8 @@ public sealed class MeshFollower(NodeParameters node, IEntityHost host, NodeProj
     private bool IsOpen(IReadOnlyDictionary<NodeName, TunnelEvent.TunnelOpened> open, MeshEvent.VtepJoined peer) =>
         open.TryGetValue(peer.Node, out var tunnel) && tunnel.PeerUid == peer.NodeUid && tunnel.RoutedVni == RoutedVni
         && tunnel.Vteps.SequenceEqual(peer.Vteps) && tunnel.PodCidrs.SequenceEqual(peer.PodCidrs)
-        && (tunnel.Addresses ?? []).SequenceEqual(peer.Addresses ?? []);
+        && (tunnel.Addresses ?? []).SequenceEqual(peer.Addresses ?? [])
+        && PodHostPort.AreSame(tunnel.HostPorts, peer.HostPorts);
 
     private IEnumerable<MeshEvent.VtepJoined> Peers(VtepMesh.State state) => state.Joined.Values.Where(v => v.Node != node.Options.NodeName);
 

@@ -95,6 +95,9 @@ public sealed record PodSummary(string Namespace, string Name, string Uid, strin
     /// <summary>Its annotations with the prefix <c>fabric.cni.dev/</c>, for features.</summary>
     private ImmutableArray<KeyValuePair<string, string>> FabricAnnotations { get; init; } = [];
 
+    /// <summary>Its host ports, whichever plugin serves them.</summary>
+    public ImmutableArray<HostPort> HostPorts { get; init; } = [];
+
     /// <summary>The pod's data for network policies; null in tests that don't need it.</summary>
     public PodInfo? PolicyInfo { get; init; }
 
@@ -111,6 +114,7 @@ public sealed record PodSummary(string Namespace, string Name, string Uid, strin
             CreatedAt = metadata.CreationTimestamp,
             Controller = metadata.OwnerReferences?.FirstOrDefault(owner => owner.Controller == true),
             FabricAnnotations = [.. annotations?.Where(entry => entry.Key.StartsWith("fabric.cni.dev/", StringComparison.Ordinal)) ?? []],
+            HostPorts = [.. PodInfoReader.HostPortsOf(pod)],
             PolicyInfo = PodInfoReader.Read(pod),
         };
     }

@@ -21,6 +21,7 @@ public sealed class NodeLease(
     private readonly ChangeSignal _renewalRequested = new();
     private ImmutableArray<NodeInterface>? _interfaces;
     private ImmutableSortedDictionary<string, int>? _counters;
+    private ImmutableArray<PodHostPort>? _hostPorts;
     private HeldLease? _lease;
     private bool _isRenewalDue;
 
@@ -72,6 +73,15 @@ public sealed class NodeLease(
         if (counters.SequenceEqual(_counters ?? counters.Clear()))
             return;
         _counters = counters.IsEmpty ? null : counters;
+        RenewNow();
+    }
+
+    /// <summary>Puts <see cref="NodeLeaseRecord.HostPorts"/> into the lease, which is then renewed at once.</summary>
+    public void PublishHostPorts(ImmutableArray<PodHostPort>? hostPorts)
+    {
+        if (PodHostPort.AreSame(hostPorts, _hostPorts))
+            return;
+        _hostPorts = hostPorts;
         RenewNow();
     }
 
@@ -155,7 +165,7 @@ public sealed class NodeLease(
             while (true)
             {
                 held.Duration = Reachability is { AllowsLongLease: true } && !IsListedUnreachable ? Max(duration, ReachableAgents.LeaseDuration) : duration;
-                (Record, _isRenewalDue) = (Record! with { Interfaces = _interfaces, Counters = _counters }, false);
+                (Record, _isRenewalDue) = (Record! with { Interfaces = _interfaces, Counters = _counters, HostPorts = _hostPorts }, false);
                 if (await WriteAsync(held, cancellationToken) is { } end)
                     return end;
                 // Retry sooner after a failed write, because at most two thirds of the duration are left.

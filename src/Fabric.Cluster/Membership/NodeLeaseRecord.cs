@@ -35,6 +35,13 @@ public sealed record NodeLeaseRecord(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public ImmutableSortedDictionary<string, int>? Counters { get; init; }
 
+    /// <summary>The host ports of the node's pods; null until its agent has read them.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public ImmutableArray<PodHostPort>? HostPorts { get; init; }
+
+    /// <summary>Keeps a lease below the 256 KiB that Kubernetes allows for annotations.</summary>
+    public const int MaxHostPorts = 1_024;
+
     /// <summary>The name prefix of all node leases.</summary>
     public const string Prefix = "node/";
 

@@ -123,8 +123,12 @@ public sealed partial class VtepMesh : IReplicatedEntity<VtepMesh.State>
             events.Add(new MeshEvent.VtepLeft(joined.Node, joined.NodeUid, ReasonOf(joined, members.GetValueOrDefault(joined.Node))));
         var changes = desired.Values.Where(v => state.Joined.GetValueOrDefault(v.Node) is not { } joined || !AreEquivalent(joined, v));
         events.AddRange(OrderChanges(state.Joined.Values.Where(j => desired.ContainsKey(j.Node)), [.. changes]));
-        var complete = events.Count <= MaxEventsPerCommit;
-        return new Decision.Accepted([.. events.Take(MaxEventsPerCommit)], new Reply.Synced(complete, refused));
+        var size = 0;
+        ImmutableArray<IEvent> first = [.. events.TakeWhile(e => (size += SizeOf(e)) <= MaxEventsPerCommit)];
+        return new Decision.Accepted(first, new Reply.Synced(first.Length == events.Count, refused));
+
+        // Two host ports take less space than an event without any.
+        static int SizeOf(IEvent e) => 1 + (((e as MeshEvent.VtepJoined)?.HostPorts?.Length ?? 0) + 1) / 2;
     }
 
     /// <summary>
@@ -173,12 +177,15 @@ public sealed partial class VtepMesh : IReplicatedEntity<VtepMesh.State>
             ? null
             : new MeshEvent.VtepJoined(
                 member.Node, member.Uid, [.. member.Vteps.Order()], [.. member.PodCidrs.Order()], podCidrsSequenceNr,
-                member.Addresses.IsEmpty ? null : member.Addresses);
+                member.Addresses.IsEmpty ? null : member.Addresses)
+            {
+                HostPorts = member.HostPorts,
+            };
 
     // The sequence number is not compared, because it also grows when a member's assignments stay the same.
     private static bool AreEquivalent(MeshEvent.VtepJoined a, MeshEvent.VtepJoined b) =>
         a.NodeUid == b.NodeUid && a.Vteps.SequenceEqual(b.Vteps) && a.PodCidrs.SequenceEqual(b.PodCidrs)
-        && (a.Addresses ?? []).SequenceEqual(b.Addresses ?? []);
+        && (a.Addresses ?? []).SequenceEqual(b.Addresses ?? []) && PodHostPort.AreSame(a.HostPorts, b.HostPorts);
 
     private static string ReasonOf(MeshEvent.VtepJoined joined, MeshMember? member) => member switch
     {
@@ -197,4 +204,7 @@ public sealed record MeshMember(
 {
     /// <inheritdoc cref="MeshEvent.VtepJoined.Addresses"/>
     public ImmutableArray<IpAddress> Addresses { get; init; } = [];
+
+    /// <inheritdoc cref="MeshEvent.VtepJoined.HostPorts"/>
+    public ImmutableArray<PodHostPort>? HostPorts { get; init; }
 }

@@ -36,6 +36,10 @@ public sealed class LeaderTerm
 
     public ClusterInterfaces Interfaces { get; set; } = new([]);
 
+    /// <summary>Each node's <see cref="NodeLeaseRecord.HostPorts"/>.</summary>
+    public IReadOnlyDictionary<NodeName, ImmutableArray<PodHostPort>?> HostPorts { get; set; } =
+        ImmutableDictionary<NodeName, ImmutableArray<PodHostPort>?>.Empty;
+
     /// <summary>The values of each of the nodes' <see cref="NodeLeaseRecord.Counters"/>, by its name.</summary>
     public ILookup<string, (NodeName Node, int Value)> Counters { get; internal set; } = Array.Empty<(NodeName, int)>().ToLookup(_ => "");
 

@@ -175,9 +175,6 @@ public sealed record GatewayRequest(
     public ImmutableArray<IHostSetup> Features { get; init; } = [];
 }
 
-/// <summary>A <c>hostPort</c> and the pod address that it forwards to.</summary>
-public sealed record PodHostPort(HostPort Port, IpAddress Pod);
-
 /// <summary>A kernel operation failed. The message has the object's name and the kernel's error text.</summary>
 /// <param name="code"><see cref="RejectionCode.InterfaceExists"/>, <see cref="RejectionCode.Sandbox"/> or <see cref="RejectionCode.Kernel"/>.</param>
 public sealed class KernelException(RejectionCode code, string operation, string message, bool isTransient, Exception? inner = null)

@@ -9,7 +9,7 @@ using Microsoft.Extensions.Logging;
 namespace Fabric.Datapath.Reconcile;
 
 /// <summary>
-/// Keeps the journal's list of the node's own addresses equal to the kernel's, because NetworkPolicies must not block pods' traffic to any of them.
+/// Keeps the journal's list of the node's own addresses equal to the kernel's, because node ports and policies' node selectors cover all of them.
 /// </summary>
 /// <remarks>Lives on the event loop.</remarks>
 /// <param name="readAddresses">As <see cref="Drivers.LocalAddresses.Read"/>; called on any thread.</param>
@@ -71,6 +71,6 @@ public sealed class NodeAddressReconciler(Func<ImmutableArray<IpAddress>> readAd
         var reply = await host.AskAsync(
             Bridge.Id(bridge.Bridge), new Bridge.Command.SetNodeAddresses(extra), new AskContext(CorrelationId.None, WriteTimeout));
         if (reply is not AskResult.Replied)
-            log.LogWarning("the node's addresses can't be journalled; isolated pods can't reach the new ones until a retry succeeds: {Reason}", reply);
+            log.LogWarning("the node's addresses can't be journalled; policies don't take the new ones for the node's until a retry succeeds: {Reason}", reply);
     }
 }

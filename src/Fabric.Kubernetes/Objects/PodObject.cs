@@ -17,7 +17,7 @@ public sealed record PodSpec(
 public sealed record PodContainer(string? RestartPolicy = null, ImmutableArray<PodPort>? Ports = null);
 
 /// <param name="Protocol">TCP, UDP or SCTP; null: TCP.</param>
-public sealed record PodPort(int? ContainerPort = null, string? Name = null, string? Protocol = null, int? HostPort = null);
+public sealed record PodPort(int? ContainerPort = null, string? Name = null, string? Protocol = null, int? HostPort = null, string? HostIP = null);
 
 /// <param name="PodIPs">At most one of each family; the first is <paramref name="PodIP"/>.</param>
 /// <param name="StartTime">When the kubelet acknowledged the pod.</param>

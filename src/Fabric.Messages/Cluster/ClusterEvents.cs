@@ -30,6 +30,7 @@ public static class ClusterEvents
         .Add("upgrade-finalized/3", ClusterEventJson.Default.UpgradeFinalized, level: 3)
         .Add("upgrade-finalized/4", ClusterEventJson.Default.UpgradeFinalized, level: 4)
         .Add("upgrade-finalized/5", ClusterEventJson.Default.UpgradeFinalized, level: 5)
+        .Add("upgrade-finalized/6", ClusterEventJson.Default.UpgradeFinalized, level: 6)
         .Add("pod-cidr-source-chosen/1", ClusterEventJson.Default.SourceChosen)
         .Add("cluster-cidr-added/1", ClusterEventJson.Default.ClusterCidrAdded)
         .Add("pod-cidr-assigned/1", ClusterEventJson.Default.PodCidrAssigned)

@@ -25,6 +25,10 @@ public abstract record MeshEvent : IEvent
         ImmutableArray<Cidr> PodCidrs, long PodCidrsSequenceNr,
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] ImmutableArray<IpAddress>? Addresses = null) : MeshEvent
     {
+        /// <summary>The host ports of the node's pods on the default network; null if its agent is below <see cref="FormatLevel.Relays"/>.</summary>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+        public ImmutableArray<PodHostPort>? HostPorts { get; init; }
+
         public override string Describe() =>
             $"node {Node} joined the mesh: VTEP {string.Join(", ", Vteps)}, pods {string.Join(", ", PodCidrs)}";
     }

@@ -9,6 +9,9 @@ public static class FormatLevel
 {
     public const int First = 1;
 
+    /// <summary>From this level on, agents publish their host ports, and accept the external clients that other nodes relay.</summary>
+    public const int Relays = 6;
+
     /// <summary>The highest level that this version reads.</summary>
-    public const int Newest = 5;
+    public const int Newest = 6;
 }

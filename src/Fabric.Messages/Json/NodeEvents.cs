@@ -42,6 +42,7 @@ public static class NodeEvents
         .Add("ofport-taken/1", NodeEventJson.Default.OfPortTaken, isDetail: true)
         .Add("ofport-freed/1", NodeEventJson.Default.OfPortFreed, isDetail: true)
         .Add("tunnel-opened/1", NodeEventJson.Default.TunnelOpened)
+        .Add("tunnel-opened/2", NodeEventJson.Default.TunnelOpened, FormatLevel.Relays)
         .Add("tunnel-closed/1", NodeEventJson.Default.TunnelClosed)
         .Add("network-joined/1", NodeEventJson.Default.NetworkJoined)
         .Add("network-left/1", NodeEventJson.Default.NetworkLeft)

@@ -52,6 +52,14 @@ public sealed record HostPort(int Port, int ContainerPort, [property: Redact(Sen
     public override string ToString() => Address is not { } address ? $"{Port}/{Protocol}" : $"{(address.IsV6 ? $"[{address}]" : address)}:{Port}/{Protocol}";
 }
 
+/// <summary>A host port with one address of the pod that it is forwarded to.</summary>
+public sealed record PodHostPort(HostPort Port, IpAddress Pod)
+{
+    /// <summary>Compares two lists by value. An unknown list differs from an empty one.</summary>
+    public static bool AreSame(ImmutableArray<PodHostPort>? left, ImmutableArray<PodHostPort>? right) =>
+        left is null == right is null && (left ?? []).SequenceEqual(right ?? []);
+}
+
 /// <summary>A pod's bandwidth limits.</summary>
 /// <param name="Ingress">To the pod; null: no limit.</param>
 /// <param name="Egress">From the pod; null: no limit.</param>

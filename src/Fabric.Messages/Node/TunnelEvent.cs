@@ -35,6 +35,14 @@ public abstract record TunnelEvent : IEvent
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] ImmutableArray<MacAddress>? VtepMacs = null)
         : TunnelEvent, IInterningEvent
     {
+        /// <inheritdoc cref="MeshEvent.VtepJoined.HostPorts"/>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+        public ImmutableArray<PodHostPort>? HostPorts { get; init; }
+
+        /// <summary>Whether the peer accepts packets with an external client's address. Otherwise such a client must be masqueraded.</summary>
+        [JsonIgnore]
+        public bool AcceptsRelays => HostPorts is not null;
+
         /// <summary>The tunnel's id as text, stored with this event so that a flow's cookie can be traced back to the tunnel.</summary>
         [JsonIgnore]
         public ImmutableArray<(long Id, string Text)> Texts

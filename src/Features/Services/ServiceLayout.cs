@@ -6,10 +6,19 @@ namespace Fabric.Services;
 /// <summary>The tables, conntrack zones, register bits and ct_mark bits of Services (docs/ovs-pipeline.md).</summary>
 public sealed class ServiceLayout : IFeatureTables
 {
-    /// <summary>Matches local pods' packets to the node's NodePorts.</summary>
+    /// <summary>Matches local pods' packets to the node ports of any node.</summary>
     public const PipelineTable NodePortTable = (PipelineTable)45;
 
-    /// <summary>Changes the source port of a pod's connection that clashes with another one after DNAT.</summary>
+    /// <summary>Matches local pods' packets to the host ports of any node.</summary>
+    public const PipelineTable HostPortTable = (PipelineTable)46;
+
+    /// <summary>Checks that a relayed packet comes from the same node as its connection's first one.</summary>
+    public const PipelineTable RelaySourceTable = (PipelineTable)51;
+
+    /// <summary>Tunnels the replies of a relayed connection to its entry node.</summary>
+    public const PipelineTable RelayReplyTable = (PipelineTable)113;
+
+    /// <summary>Changes the source port of a connection that clashes with another one after DNAT.</summary>
     public const PipelineTable SourcePortTable = (PipelineTable)52;
 
     /// <summary>Handles the result of the lookup in the Service zone. Packets of established connections continue after NAT.</summary>
@@ -59,6 +68,24 @@ public sealed class ServiceLayout : IFeatureTables
     /// <summary>reg0[13]: the fragments of a datagram that is not to a Service have been released again (<c>UserspaceFragmentFlows</c>).</summary>
     public static Subfield Reordered { get; } = OxmField.Registers[0][13, 13];
 
+    /// <summary>reg0[22]: a peer has relayed the packet from an external client.</summary>
+    public static Subfield Relayed { get; } = OxmField.Registers[0][22, 22];
+
+    /// <summary>reg0[23]: an external client's source port was changed, because the same one has arrived through another node.</summary>
+    public static Subfield Remapped { get; } = OxmField.Registers[0][23, 23];
+
+    /// <summary>reg0[24]: the endpoint is on a peer that accepts no relayed packets.</summary>
+    public static Subfield NeedsMasquerade { get; } = OxmField.Registers[0][24, 24];
+
+    /// <summary>reg0[25]: a pod's packet to an address of the peer in <see cref="PeerLow"/> and <see cref="PeerHigh"/>.</summary>
+    public static Subfield ToPeerAddress { get; } = OxmField.Registers[0][25, 25];
+
+    /// <summary>reg11, and reg12[0..15] above it: the 48-bit number of the peer that relayed the packet, or whose address it goes to.</summary>
+    public static Subfield PeerLow { get; } = OxmField.Registers[11].All;
+
+    /// <inheritdoc cref="PeerLow"/>
+    public static Subfield PeerHigh { get; } = OxmField.Registers[12][0, 15];
+
     /// <summary>reg9: the number of the client's session affinity endpoint. For a client without one, it holds the two fields below.</summary>
     public static Subfield AffinityEndpoint { get; } = OxmField.Registers[9].All;
 
@@ -83,9 +110,25 @@ public sealed class ServiceLayout : IFeatureTables
     /// <summary>ct_mark[1..2]: <see cref="CtToService"/> and <see cref="CtMasqueraded"/>, to match both at once.</summary>
     public static Subfield CtToServiceAndMasqueraded { get; } = OxmField.CtMark[1, 2];
 
+    /// <summary>ct_mark[4]: a peer relays the connection, and <see cref="CtEntryNode"/> names it.</summary>
+    public static Subfield CtRelayed { get; } = OxmField.CtMark[4, 4];
+
+    /// <summary>ct_mark[5]: as <see cref="Remapped"/>.</summary>
+    public static Subfield CtRemapped { get; } = OxmField.CtMark[5, 5];
+
+    /// <summary>ct_mark[6]: as <see cref="Refused"/>.</summary>
+    public static Subfield CtRefused { get; } = OxmField.CtMark[6, 6];
+
+    /// <summary>ct_mark[0..6]: all bits that decide the path of replies, which the commit of an external client's connection writes at once.</summary>
+    public static Subfield CtReplyPath { get; } = OxmField.CtMark[0, 6];
+
+    /// <summary>ct_label[64..111]: the number of the peer that relays the connection.</summary>
+    public static Subfield CtEntryNode { get; } = OxmField.CtLabel[64, 111];
+
     public IEnumerable<FeatureTable> Tables =>
     [
-        new(NodePortTable, "NodePort"),
+        new(NodePortTable, "NodePort"), new(HostPortTable, "HostPort"), new(RelaySourceTable, "RelaySource"), new(RelayReplyTable, "RelayReply"),
+
         new(SourcePortTable, "SourcePort"),
         new(ConntrackTable, "ServiceConntrack"),
         new(AffinityTable, "ServiceAffinity", IsMonitored: false),

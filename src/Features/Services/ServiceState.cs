@@ -13,7 +13,7 @@ namespace Fabric.Services;
 /// <remarks>
 /// Immutable, and shares most of its memory with later states. So <see cref="ChangesSince"/> takes microseconds for one changed endpoint among 100,000.
 /// </remarks>
-public sealed class ServiceState : IServiceProxyState
+public sealed class ServiceState : IServiceProxyState, IPeerPathSource
 {
     private const int PageSize = 128;
 
@@ -43,6 +43,9 @@ public sealed class ServiceState : IServiceProxyState
     /// <summary>Whether the cluster's Services have been read. Until then, an address that is not here may be a Service's.</summary>
     [JsonPropertyName("areRead")]
     public bool HasSynced { get; init; }
+
+    /// <summary>The host ports of the node's pods; null if it has none.</summary>
+    public ImmutableArray<PodHostPort>? HostPorts { get; init; }
 
     /// <summary>The last assigned id. The next free id after it is assigned next, so that a released id is reused as late as possible.</summary>
     public uint LastId { get; init; }
@@ -83,7 +86,7 @@ public sealed class ServiceState : IServiceProxyState
     {
         var changed = e.Endpoints.Select(change => (Change: change, Old: Find(change.Id))).Where(c => c.Old is not null)
             .Select(c => c.Old! with { Endpoints = Apply(c.Old!.Endpoints, c.Change) });
-        return With(sequenceNr, [.. e.Frontends, .. changed], e.Removed, e.Scope ?? Scope, e.HasSynced ?? HasSynced);
+        return With(sequenceNr, [.. e.Frontends, .. changed], e.Removed, e.Scope ?? Scope, e.HasSynced ?? HasSynced).WithHostPorts(e.HostPorts ?? HostPorts ?? []);
     }
 
     /// <summary>Returns the state with these frontends changed and removed.</summary>
@@ -92,6 +95,13 @@ public sealed class ServiceState : IServiceProxyState
 
     public ServiceState With(ServiceScope scope, bool hasSynced) =>
         (scope, hasSynced) == (Scope, HasSynced) ? this : With(SequenceNr, [], [], scope, hasSynced);
+
+    public ServiceState WithHostPorts(ImmutableArray<PodHostPort> hostPorts) => hostPorts.SequenceEqual(HostPorts ?? [])
+        ? this
+        : new(SequenceNr, _pages) { Scope = Scope, HasSynced = HasSynced, LastId = LastId, HostPorts = hostPorts.IsEmpty ? null : hostPorts };
+
+    // External clients are relayed through the tunnel.
+    bool IPeerPathSource.UsesTunnel => Scope != ServiceScope.Off;
 
     /// <summary>The events that turn an earlier state into this one; none if the two are equal.</summary>
     /// <param name="reason">The object changes that caused it, as a sentence.</param>
@@ -113,6 +123,8 @@ public sealed class ServiceState : IServiceProxyState
         next = next with { Scope = Scope == before.Scope ? null : Scope, HasSynced = HasSynced == before.HasSynced ? null : HasSynced };
         if (!next.IsEmpty)
             yield return next;
+        if (!PodHostPort.AreSame(HostPorts, before.HostPorts))
+            yield return new ServicesChanged("the host ports of this node's pods changed", [], [], []) { HostPorts = HostPorts ?? [] };
     }
 
     private ServiceState With(long sequenceNr, ImmutableArray<ServiceFrontend> changed, ImmutableArray<uint> removed, ServiceScope scope, bool hasSynced) =>
@@ -120,6 +132,7 @@ public sealed class ServiceState : IServiceProxyState
         {
             Scope = scope,
             HasSynced = hasSynced,
+            HostPorts = HostPorts,
             LastId = changed.Select(f => f.Id).LastOrDefault(id => Find(id) is null, LastId),
         };
 
@@ -193,7 +206,10 @@ public static class ServiceStateSnapshot
         ArgumentNullException.ThrowIfNull(state);
         using var writer = new Utf8JsonWriter(output);
         writer.WriteStartObject();
-        var all = new ServiceState(state.SequenceNr, frontends: null) { Scope = state.Scope, HasSynced = state.HasSynced, LastId = state.LastId };
+        var all = new ServiceState(state.SequenceNr, frontends: null)
+        {
+            Scope = state.Scope, HasSynced = state.HasSynced, LastId = state.LastId, HostPorts = state.HostPorts,
+        };
         using (var header = JsonSerializer.SerializeToDocument(all, ServiceStateJson.Default.ServiceState))
         {
             foreach (var property in header.RootElement.EnumerateObject().Where(p => p.Name != Frontends))

@@ -55,6 +55,28 @@ public sealed class VtepMeshTests
     }
 
     [Fact]
+    public void A_member_joins_again_when_it_begins_to_publish_host_ports_and_when_they_change()
+    {
+        Sync(1, Member("a", 1));
+
+        Assert.Equal(["+a"], Sync(1, WithHostPorts("a", 1, 0)));
+        Assert.Equal(["+a"], Sync(1, WithHostPorts("a", 1, 2)));
+        Assert.Empty(Sync(1, WithHostPorts("a", 1, 2)));
+        Assert.Equal(["+a"], Sync(1, Member("a", 1)));
+    }
+
+    [Fact]
+    public void Members_with_the_most_host_ports_join_over_several_commits()
+    {
+        MeshMember[] members = [.. Enumerable.Range(1, 4).Select(number => WithHostPorts($"n{number}", number, NodeLeaseRecord.MaxHostPorts))];
+
+        var commits = members.Select(_ => Sync(1, members).Count).ToList();
+
+        Assert.InRange(commits[0], 1, members.Length - 1);
+        Assert.Equal(members.Length, commits.Sum());
+    }
+
+    [Fact]
     public void An_older_view_of_the_assignments_never_overwrites_a_newer_one()
     {
         Sync(5, Member("a", 1));
@@ -124,6 +146,11 @@ public sealed class VtepMeshTests
     private static MeshMember Member(string node, int vtep, string? cidr = "", MemberState state = MemberState.Up) => new(
         new NodeName(node), $"uid-{node}", state, "it left", [IpAddress.Parse($"192.0.2.{vtep}")],
         cidr is null ? [] : [Cidr.Parse(cidr.Length > 0 ? cidr : $"10.0.{vtep}.0/24")]);
+
+    private static MeshMember WithHostPorts(string node, int vtep, int count) => Member(node, vtep) with
+    {
+        HostPorts = [.. Enumerable.Range(1, count).Select(port => new PodHostPort(new HostPort(port, 80, "tcp", null), IpAddress.Parse($"10.0.{vtep}.9")))],
+    };
 
     private List<string> Sync(long number, params MeshMember[] members)
     {

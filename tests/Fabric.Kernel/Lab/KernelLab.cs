@@ -22,6 +22,7 @@ public sealed partial class KernelLab : EndToEndLab
     private readonly Dictionary<EndToEndNode, (Pod Client, Pod Server)> _pods = [];
     private readonly Dictionary<Pod, Service> _services = [];
     private LabRelay? _relay;
+    private Pod? _kubeProxyClient;
     private int _podCount;
 
     public KernelLab()
@@ -54,6 +55,30 @@ public sealed partial class KernelLab : EndToEndLab
     internal Pod ServerOn(EndToEndNode node) => _pods[node].Server;
 
     internal static string ServerName(EndToEndNode node) => $"server-{node.Lab.Name}";
+
+    /// <summary>A pod whose connections kube-proxy translates: it has a second link, which leads to its node's host and not to the bridge.</summary>
+    internal async Task<Pod> KubeProxyClientAsync()
+    {
+        if (_kubeProxyClient is not null)
+            return _kubeProxyClient;
+        var pod = await AddPodAsync(Second, "kube-proxy-client");
+        _made.Push(pod.Namespace);
+        Second.Namespace.Run("sh", "-ec", $"""
+            ip link add bypass up type veth peer name eth1 netns {pod.Namespace.Name}
+            ip address add 169.254.7.1/32 dev bypass
+            ip address add fe80::1/64 dev bypass nodad
+            """);
+        pod.Namespace.Run("sh", "-ec", $"""
+            ip link set eth1 up
+            ip address add fe80::2/64 dev eth1 nodad
+            ip route add default via 169.254.7.1 dev eth1 onlink src {pod.Address} table 7
+            ip route add default via fe80::1 dev eth1 src {pod.AddressV6} table 7
+            ip -4 rule add table 7
+            ip -6 rule add table 7
+            """);
+        Second.Namespace.Run("sh", "-ec", $"ip route add {pod.Address} dev bypass; ip route add {pod.AddressV6} via fe80::2 dev bypass");
+        return _kubeProxyClient = pod;
+    }
 
     /// <summary>A NodePort Service with this one endpoint, which tests share.</summary>
     internal async Task<Service> ServiceOfAsync(Pod endpoint) =>
@@ -105,7 +130,7 @@ public sealed partial class KernelLab : EndToEndLab
     protected override void Prepare(EndToEndNode node)
     {
         node.Options["cluster-store"] = $"kubernetes:?kubeconfig={Environment.GetEnvironmentVariable("LAB_AGENT_KUBECONFIG")}";
-        node.Options["services"] = node.Lab.Index == 1 ? "all" : "off";
+        node.Options["services"] = node.Lab.Index == 1 ? "all" : "pods";
         // Without rate limits, each ICMP error that a test provokes is sent.
         node.Namespace.Run("sh", "-ec", $"""
             ip route add default via {ServiceLab.Outside}

@@ -138,6 +138,10 @@ internal static class NodeEventSamples
             [IpAddress.Parse("192.0.2.20")], [Cidr.Parse("10.9.0.64/26")], new NetworkName("blue"), RoutedVni: new Vni(4096)),
         ["tunnel-opened-1.addresses"] = new TunnelEvent.TunnelOpened(new NodeName("node-b"), "3f2a",
             [IpAddress.Parse("192.0.2.20")], [Cidr.Parse("10.244.4.0/24")], Addresses: [IpAddress.Parse("203.0.113.20")]),
+        ["tunnel-opened-2"] = new TunnelEvent.TunnelOpened(new NodeName("node-b"), "3f2a", [IpAddress.Parse("192.0.2.20")], [Cidr.Parse("10.244.4.0/24")])
+        {
+            HostPorts = [new(new(8080, 80, "tcp", null), IpAddress.Parse("10.244.4.7"))],
+        },
         ["tunnel-closed-1.network"] = new TunnelEvent.TunnelClosed(new NodeName("node-b"), "removed from the mesh", new NetworkName("blue")),
         ["pool-opened-1.network"] = new PoolEvent.PoolOpened(Cidr.Parse("10.9.0.0/26"), 0, Subnet()),
         ["network-joined-1"] = new NetworkEvent.NetworkJoined(new NetworkName("blue"), new Vni(4096), 2, [Subnet()], [Cidr.Parse("10.9.0.0/26")]),

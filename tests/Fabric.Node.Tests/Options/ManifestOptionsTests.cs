@@ -8,10 +8,10 @@ namespace Fabric.Node.Tests;
 public sealed class ManifestOptionsTests
 {
     [Theory]
-    [InlineData("fabric.yaml", "system", ServiceScope.Off)]
-    [InlineData("fabric-ovs-in-pod.yaml", "system", ServiceScope.Off)]
-    [InlineData("fabric-etcd-store.yaml", "system", ServiceScope.Off)]
-    [InlineData("fabric-kind.yaml", "netdev", ServiceScope.Off)]
+    [InlineData("fabric.yaml", "system", ServiceScope.Pods)]
+    [InlineData("fabric-ovs-in-pod.yaml", "system", ServiceScope.Pods)]
+    [InlineData("fabric-etcd-store.yaml", "system", ServiceScope.Pods)]
+    [InlineData("fabric-kind.yaml", "netdev", ServiceScope.Pods)]
     [InlineData("fabric-without-kube-proxy.yaml", "system", ServiceScope.All)]
     public void The_agent_accepts_the_configuration_of_each_manifest(string manifest, string datapath, ServiceScope services)
     {

@@ -46,11 +46,18 @@ public sealed class NodeOptionsTests
     }
 
     [Theory]
-    [InlineData("off", ServiceScope.Off)]
     [InlineData("pods", ServiceScope.Pods)]
     [InlineData("all", ServiceScope.All)]
     public void The_services_option_sets_the_Service_scope(string text, ServiceScope scope) =>
         Assert.Equal(scope, Good(("services", text), ("kubernetes", "in-cluster")).Services);
+
+    [Fact]
+    public void With_a_Kubernetes_API_the_pods_connections_to_Services_are_always_translated()
+    {
+        Assert.Equal(ServiceScope.Pods, Good(("kubernetes", "in-cluster")).Services);
+        Assert.Equal(ServiceScope.Off, Good().Services);
+        Assert.StartsWith("--services: off was removed", Assert.Single(Errors(("services", "off"), ("kubernetes", "in-cluster"))), StringComparison.Ordinal);
+    }
 
     [Fact]
     public void A_flag_wins_over_the_environment_and_that_over_the_file()

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Fabric.Actors;
 using Fabric.Agent.Base;
 using Fabric.Agent.Endpoints;
@@ -87,6 +88,15 @@ internal sealed class ServiceFollower : IAgentPart, IStatusSource
         new([.. _services.Problems.SelectMany(s => s.Value.Select(p => new ServiceFaultEntry(s.Key, $"{p}")))], [.. Conditions()]);
 
     public AgentStatus AddTo(AgentStatus status) => status.WithConditions(Conditions());
+
+    public void SetHostPorts(ImmutableArray<PodHostPort> hostPorts)
+    {
+        var state = _projection.State.Services.WithHostPorts(hostPorts);
+        if (ReferenceEquals(state, _projection.State.Services))
+            return;
+        _projection.SetSlice(state);
+        _writes.AddAfter(JournalInterval);
+    }
 
     /// <summary>Reports that Open vSwitch has the node's flows.</summary>
     public void OnReconciled()

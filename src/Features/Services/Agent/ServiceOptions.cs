@@ -17,8 +17,8 @@ public sealed record ServiceOptions(ImmutableArray<Cidr> NodePortCidrs, bool Has
 
     public static OptionSpec[] Specs =>
     [
-        new("services", "off|pods|all", "The clients for which Fabric replaces kube-proxy: none, pods only, or all (also the node and external clients).",
-            "off"),
+        new("services", "pods|all", "The clients whose connections to Services Fabric translates. With pods, kube-proxy serves the node and external clients.",
+            null, "pods, if there is a Kubernetes API"),
         new("nodeport-addresses", "CIDR[,…]", "With --services all, the node addresses at which node ports are open.", "", "all but loopback"),
         new("localhost-nodeports", "on|off",
             "With --services all, whether a node also reaches its node ports at 127.0.0.1, as with kube-proxy in iptables mode.", "off"),
@@ -32,11 +32,25 @@ public sealed record ServiceOptions(ImmutableArray<Cidr> NodePortCidrs, bool Has
 
     internal static NodeOptions Read(NodeOptions options, OptionValues values)
     {
-        var scope = Enum.Parse<ServiceScope>(values.OneOf("services", "off", "pods", "all"), ignoreCase: true);
+        var scope = ReadScope(options, values);
         var serviceOptions = new ServiceOptions(
             values.Cidrs("nodeport-addresses", required: false), values.IsOn("localhost-nodeports"), ReadConntrackMin(values),
             values.Raw.Text("service-health-address") is null ? OptionValues.AllAddresses(HealthPort) : values.ListenAddress("service-health-address"));
         return options.With(serviceOptions) with { Services = scope };
+    }
+
+    private static ServiceScope ReadScope(NodeOptions options, OptionValues values)
+    {
+        switch (values.Raw.Text("services"))
+        {
+            case null:
+                return options.Kubernetes is null ? ServiceScope.Off : ServiceScope.Pods;
+            case "off":
+                values.Fail("services", "off was removed, because policies can't hold if kube-proxy translates the pods' connections; remove the option");
+                return ServiceScope.Off;
+            default:
+                return Enum.Parse<ServiceScope>(values.OneOf("services", "pods", "all"), ignoreCase: true);
+        }
     }
 
     private static int ReadConntrackMin(OptionValues values) => values.Raw.Text("conntrack-min") switch

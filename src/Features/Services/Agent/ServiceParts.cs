@@ -34,7 +34,8 @@ internal static class ServiceParts
                 follower.GetStatus() is var status && check?.Fault is { } fault ? status with { Conditions = status.Conditions.Add(fault) } : status;
         })
         .AddSingleton(FlowOwnerKind.Of(ServiceObject.Resource))
-        .AddStatus<ServiceFollower>();
+        .AddStatus<ServiceFollower>()
+        .AddPart<HostPortPublisher>();
 
     /// <summary>Responds to load balancers' health checks, as kube-proxy does.</summary>
     public static IServiceCollection AddServiceHealth(this IServiceCollection services, IPEndPoint address) => services.AddPart(s =>
@@ -48,7 +49,7 @@ internal static class ServiceParts
         .AddPart(s => s.Create<ApiServerAddressCheck>(options.ServiceCidrs, (Func<ApiServerAddress?>)ApiServerAddress.Read))
         .AddStatus<ApiServerAddressCheck>();
 
-    /// <summary>Used instead of the Service proxy when that is off, and kube-proxy translates Services on the host.</summary>
+    /// <summary>Used instead of the Service proxy by an agent without the Kubernetes API.</summary>
     public static IServiceCollection AddServiceCleanup(this IServiceCollection services) =>
         services.AddPart<ServiceCleanup>().AddSingleton<IAdminRoutes, ServiceRoutes>();
 }

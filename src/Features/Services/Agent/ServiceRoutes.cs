@@ -39,7 +39,7 @@ public sealed class ServiceRoutes(NodeReader reader, TimeProvider time, Func<Ser
     private Task EventsAsync(AdminRequest request)
     {
         var query = JournalRoutes.EventQueryOf(request, time.GetUtcNow());
-        var events = journal?.Invoke() ?? throw new AdminException(400, "this agent serves no Services (--services off)", "kind", query.Kind);
+        var events = journal?.Invoke() ?? throw new AdminException(400, "this agent serves no Services, because it has no Kubernetes API", "kind", query.Kind);
         return new EventStream(events, ServiceEvents.Catalog, query, new EventFilter(query, ServiceEvents.Catalog))
             .WriteAsync(request.Context.Response, request.Aborted);
     }

@@ -8,7 +8,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Fabric.Services.Agent;
 
-/// <summary>Registers the Service proxy in the agent. It is also needed with the proxy off, to clean up after an earlier agent that ran it.</summary>
+/// <summary>Registers the Service proxy in the agent. It is also needed without the Kubernetes API, to clean up after an earlier agent that ran it.</summary>
 public sealed class ServicesAgentFeature : AgentFeature
 {
     public override IEnumerable<OptionSpec> Options => ServiceOptions.Specs;
@@ -21,6 +21,8 @@ public sealed class ServicesAgentFeature : AgentFeature
         .ServicePriorities()
         .Bits(ServiceLayout.Refused, ServiceLayout.Masqueraded, ServiceLayout.HostReply, ServiceLayout.ZoneChecked, ServiceLayout.LookedUp,
             ServiceLayout.PortChecked, ServiceLayout.Reordered, ServiceLayout.AffinityEndpoint, ServiceLayout.CtToService, ServiceLayout.CtMasqueraded)
+        .Bits(ServiceLayout.Relayed, ServiceLayout.Remapped, ServiceLayout.NeedsMasquerade, ServiceLayout.ToPeerAddress, ServiceLayout.PeerLow,
+            ServiceLayout.PeerHigh, ServiceLayout.CtRelayed, ServiceLayout.CtRemapped, ServiceLayout.CtRefused, ServiceLayout.CtEntryNode)
         .Numbers(NumberKind.ConntrackZone, ServiceLayout.ServiceZone, ServiceLayout.MasqueradeZone);
 
     public static IContribution[] ForAgent() => [.. ServicesFeature.ForJournals(), new ServicesAgentFeature(), new ApiServerStartStep()];

@@ -28,7 +28,7 @@ internal static class ServiceView
     {
         if (result.Scope == ServiceScope.Off)
         {
-            output.Write($"kube-proxy serves the Services of {result.Node}, not Fabric (--services off)\n");
+            output.Write($"Fabric translates no connections to Services on {result.Node}: its agent has no Kubernetes API, or is of an earlier release\n");
             return;
         }
         foreach (var condition in result.Conditions)

@@ -66,6 +66,13 @@ public sealed record ServiceFrontend(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool HasOnlyRemoteEndpoints { get; init; }
 
+    /// <summary>
+    /// The ready endpoints that topology hints exclude from <see cref="Endpoints"/>; null if there are none. Only for a node port with the external traffic
+    /// policy Local, at which a pod may still ask for their node.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public ImmutableArray<ServiceEndpoint>? HintedAway { get; init; }
+
     [JsonIgnore]
     public bool IsV6 => Addresses[0].Address.IsV6;
 
@@ -85,7 +92,8 @@ public sealed record ServiceFrontend(
         && (Protocol, Port, NodePort, HasOnlyRemoteEndpoints) == (other.Protocol, other.Port, other.NodePort, other.HasOnlyRemoteEndpoints)
         && (AffinitySeconds, InternalPolicy, ExternalPolicy, HealthCheckNodePort, SourceRanges is null)
             == (other.AffinitySeconds, other.InternalPolicy, other.ExternalPolicy, other.HealthCheckNodePort, other.SourceRanges is null)
-        && Addresses.SequenceEqual(other.Addresses) && (SourceRanges ?? []).SequenceEqual(other.SourceRanges ?? []);
+        && Addresses.SequenceEqual(other.Addresses) && (SourceRanges ?? []).SequenceEqual(other.SourceRanges ?? [])
+        && (HintedAway ?? []).SequenceEqual(other.HintedAway ?? []);
 
     public override int GetHashCode() => HashCode.Combine(Id, Port, Endpoints.Length);
 

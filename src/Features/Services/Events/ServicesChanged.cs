@@ -25,6 +25,10 @@ public sealed record ServicesChanged(
     [JsonPropertyName("areRead")]
     public bool? HasSynced { get; init; }
 
+    /// <summary>The host ports of the node's pods from now on; null if unchanged.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public ImmutableArray<PodHostPort>? HostPorts { get; init; }
+
     /// <summary>What each object changed, if there are several; else null. <see cref="Reason"/> then names the first few. Earlier releases ignore it.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public ImmutableArray<ServiceChangeCause>? Causes { get; init; }
@@ -34,7 +38,7 @@ public sealed record ServicesChanged(
     public IEnumerable<uint> FrontendIds => Frontends.Select(f => f.Id).Concat(Endpoints.Select(change => change.Id)).Concat(Removed);
 
     [JsonIgnore]
-    public bool IsEmpty => Scope is null && HasSynced is null && Frontends.IsEmpty && Removed.IsEmpty && Endpoints.IsEmpty;
+    public bool IsEmpty => Scope is null && HasSynced is null && HostPorts is null && Frontends.IsEmpty && Removed.IsEmpty && Endpoints.IsEmpty;
 
     public string Describe() => Reason;
 

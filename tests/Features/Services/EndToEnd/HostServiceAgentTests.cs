@@ -225,7 +225,7 @@ public sealed class HostServiceAgentTests(HostServiceLab lab) : IClassFixture<Ho
 
     [SkippableFact]
     [Trait("Tier", "all")]
-    public Task Rules_of_kube_proxy_are_named_and_off_leaves_nothing_also_after_a_crash() => lab.TestAsync(async () =>
+    public Task Rules_of_kube_proxy_are_named_and_pods_leaves_the_host_to_it_also_after_a_crash() => lab.TestAsync(async () =>
     {
         var node = lab.Second;
         using var proxy = new LabKubeProxy(node.Lab, KubeProxyMode.Nftables);
@@ -235,16 +235,15 @@ public sealed class HostServiceAgentTests(HostServiceLab lab) : IClassFixture<Ho
             "the command that removes them is named", Long);
         Assert.Contains("map services4", node.Namespace.Run("nft", "list", "table", "inet", "fabric"), StringComparison.Ordinal);
 
-        node.Options["services"] = "off";
+        node.Options["services"] = "pods";
         try
         {
             await node.CrashAndRestartAsync();
             await LabWait.UntilAsync(() => Task.FromResult(
                 !node.Namespace.Run("nft", "list", "table", "inet", "fabric").Contains("services", StringComparison.Ordinal)
                 && !node.Namespace.Ip("route", "show").Contains("10.96.0.0/12", StringComparison.Ordinal)
-                && !node.Namespace.Ip("route", "show").Contains("169.254.1.0/24", StringComparison.Ordinal)
-                && !node.Ovs.Ofctl("-O", "OpenFlow15", "dump-flows", "br-fabric").Contains("zone=4012", StringComparison.Ordinal)),
-                "neither rules nor routes nor flows of Services are left", Long);
+                && !node.Namespace.Ip("route", "show").Contains("169.254.1.0/24", StringComparison.Ordinal)),
+                "the host has neither rules nor routes of Services", Long);
         }
         finally
         {

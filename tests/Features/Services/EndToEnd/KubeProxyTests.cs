@@ -48,7 +48,7 @@ public abstract class KubeProxyTests(KubeProxyLab lab, string mode)
 
         foreach (var node in lab.Nodes)
         {
-            node.Options["services"] = "off";
+            node.Options["services"] = "pods";
             await node.CrashAndRestartAsync();
         }
         using (lab.StartProxy(lab.First, mode))

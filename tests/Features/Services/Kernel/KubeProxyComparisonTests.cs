@@ -69,16 +69,13 @@ public sealed class KubeProxyComparisonTests(KernelLab lab)
         // The answer of a server on the node's own network has to pass the bridge, if the request did.
         { Client: not "pod" } when row.Endpoints.StartsWith("local-host", StringComparison.Ordinal) && (row.Policy == "Cluster" || probe.Client == "node")
             => result.Replace("local sees client", "local sees bridge", StringComparison.Ordinal),
-        // kube-proxy masquerades these addresses under the policy Cluster. Fabric does so only where the answer would take another way.
-        { Client: "pod", Target: "node port" or LoadBalancerIp } => result.Replace("sees gateway", "sees client", StringComparison.Ordinal),
-        { Client: "outside" } when row.Policy == "Cluster" => result.Replace("local sees gateway", "local sees client", StringComparison.Ordinal),
         _ => result,
     };
 
     private async Task<List<ServiceProbe>> ProbesAsync(ServiceProxy proxy, Row row)
     {
         var node = lab.NodeOf(proxy);
-        var pod = lab.ClientOn(node);
+        var pod = proxy == ServiceProxy.KubeProxy ? await lab.KubeProxyClientAsync() : lab.ClientOn(node);
         (string Name, LabNamespace At, Func<bool, string> Ip)[] clients =
             [("pod", pod.Namespace, pod.Ip), ("node", node.Namespace, node.Ip), ("outside", lab.Outside, Addresses.Outside)];
         ServiceBackend[] backends = [.. row.Endpoints.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(place => Backend(node, place))];

@@ -37,6 +37,6 @@ public sealed class ServiceEventsTests
 
         using var answer = await client.GetAsync($"{AdminPaths.Events}?kind=services");
         Assert.Equal(HttpStatusCode.BadRequest, answer.StatusCode);
-        Assert.Contains("--services off", await answer.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+        Assert.Contains("no Kubernetes API", await answer.Content.ReadAsStringAsync(), StringComparison.Ordinal);
     }
 }

@@ -18,10 +18,17 @@ public static class OversizeFlows
     {
         ArgumentNullException.ThrowIfNull(network);
         var (gateway, cookie) = (network.Gateway!, new Cookie(RoutingFeature.FlowKind, ownerId));
-        // Conntrack and policies have seen the whole packet already.
+        // Policies have seen the whole packet already. Conntrack only says whether it is a reply that must return to an entry node.
         yield return Flow(cookie, PipelineTable.Classifier, RoutingPriority.Classifier.Refragmented,
             Match.Any.From(gateway.Port).EthDst(RoutingMacs.Oversize.ToEthAddr()),
             [FlowAction.Load(RoutingLayout.Refragmented, 1), .. Classify(network, PacketSource.Pod, PipelineTable.Forward)]);
+        foreach (var isV6 in gateway.PodCidrs.Select(cidr => cidr.IsV6).Distinct().Order())
+        {
+            yield return Flow(cookie, PipelineTable.Forward, RoutingPriority.Forward.Refragmented,
+                Family(isV6).Reg(RoutingLayout.Refragmented, 1).CtState(0, CtStates.Trk),
+                FlowAction.Ct(zoneField: RegisterLayout.Zone, table: (byte)PipelineTable.Forward));
+        }
+        yield return Flow(cookie, AfterForward, RoutingPriority.IngressAdmin.Refragmented, Match.Any.Reg(RoutingLayout.Refragmented, 1), Goto(PipelineTable.Output));
         yield return Flow(cookie, PipelineTable.Output, RoutingPriority.Output.SizeCheck,
             Match.Any.FromSource(PacketSource.Pod).Reg(RoutingLayout.Refragmented, 0).Reg(RegisterLayout.OutPort, network.TunnelPort.Value).InNetwork(network),
             new CheckPacketLargerAction((ushort)Math.Min(ushort.MaxValue, tunnelMtuBytes + EthernetHeaderBytes), RoutingLayout.Oversize),

@@ -11,9 +11,7 @@ namespace Fabric.Services.Agent;
 /// <summary>The flows of Service frontends (one port of a Service in one IP family). Only the flows of changed frontends are rebuilt.</summary>
 /// <remarks>Not thread-safe; lives on the event loop.</remarks>
 /// <param name="ownerId">The id in the flows' cookies that links them to the Services journal.</param>
-/// <param name="nodePortCidrs">The node addresses on which node ports are open; empty: all.</param>
-internal sealed class FrontendPlan(
-    BridgeEvent.BridgeConfigured bridge, NetworkParameters network, ulong ownerId, ServiceScope scope, ImmutableArray<Cidr> nodePortCidrs)
+internal sealed class FrontendPlan(BridgeEvent.BridgeConfigured bridge, NetworkParameters network, ulong ownerId, ServiceScope scope)
 {
     /// <summary>The kind of the flows' owners.</summary>
     public const string Kind = "service";
@@ -70,8 +68,7 @@ internal sealed class FrontendPlan(
         }
     }
 
-    private ImmutableArray<Flow> HostFlows() => scope != ServiceScope.All ? []
-        : HostServiceFlows.For(network, _hostAddresses.Where(a => nodePortCidrs.IsEmpty || nodePortCidrs.Any(block => block.Contains(a))).Order(), ownerId);
+    private ImmutableArray<Flow> HostFlows() => scope == ServiceScope.All ? HostServiceFlows.For(network, ownerId) : [];
 
     /// <summary>The frontend that a flow owner stands for; null if it stands for none.</summary>
     public static ServiceFrontend? FrontendOf(PersistenceId owner, ServiceState services) =>

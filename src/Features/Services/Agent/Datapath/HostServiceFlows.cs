@@ -8,33 +8,25 @@ using static Fabric.Datapath.Pipeline.PipelineSteps;
 namespace Fabric.Services.Agent;
 
 /// <summary>
-/// The flows, in addition to <see cref="ServiceFlows"/>, by which the node and external clients reach Services, and by which pods reach node ports. Packets
+/// The flows, in addition to <see cref="ServiceFlows"/>, by which the node and external clients reach Services. Packets
 /// from the host arrive on the gateway port, with the host's source address towards pods if the node itself is the client.
 /// </summary>
 /// <remarks>
-/// An endpoint's replies must return to this bridge, which translated the connection. Those of local pods always do, and pods on peers reply to an address in
-/// this node's pod CIDR. Endpoints reached through the host reply to <see cref="ServicePortal.SnatAddress"/>.
+/// An endpoint's replies must return to this bridge, which translated the connection. Those of local pods always do, and so do those of pods on
+/// peers (<see cref="RelayFlows"/>). Endpoints reached through the host reply to <see cref="ServicePortal.SnatAddress"/>.
 /// </remarks>
 public static class HostServiceFlows
 {
     /// <summary>The flows that all Services share. Deterministic: equal input gives equal flows in equal order.</summary>
-    /// <param name="nodePortAddresses">The node addresses on which node ports are open.</param>
-    public static ImmutableArray<Flow> For(NetworkParameters network, IEnumerable<IpAddress> nodePortAddresses, ulong ownerId)
+    public static ImmutableArray<Flow> For(NetworkParameters network, ulong ownerId)
     {
         ArgumentNullException.ThrowIfNull(network);
-        ArgumentNullException.ThrowIfNull(nodePortAddresses);
         if (network.Gateway is not { } gateway)
             return [];
         var cookie = new Cookie(ServicesFeature.FlowKind, ownerId);
         var flows = ImmutableArray.CreateBuilder<Flow>();
-        foreach (var address in nodePortAddresses)
-        {
-            Add(PipelineTable.Conntrack, ServicePriority.Conntrack.NodeAddress, Match.Any.FromSource(PacketSource.Pod).InNetwork(network).To(address),
-                Goto(ServiceLayout.NodePortTable));
-        }
         foreach (var v6 in gateway.PodCidrs.Select(block => block.IsV6).Distinct().Order())
             AddFamily(v6);
-        Add(ServiceLayout.NodePortTable, FlowPriority.Default, Match.Any);
         Add(ServiceLayout.SourceTable, FlowPriority.Default, Match.Any);
         return flows.ToImmutable();
 
@@ -44,9 +36,6 @@ public static class HostServiceFlows
             var host = family.FromSource(PacketSource.Gateway);
             Add(PipelineTable.Conntrack, ServicePriority.Conntrack.HairpinReply, Match.Any.FromSource(PacketSource.Gateway).InNetwork(network).To(client),
                 FlowAction.Load(ServiceLayout.HostReply, 1), Masquerade(NatAction.Existing));
-            Add(ServiceLayout.NodePortTable, ServicePriority.NodePort.Track, family, ServiceGroups.Track);
-            if (network.IsUserspace)
-                flows.Add(UserspaceFragmentFlows.NotToService(ServiceLayout.NodePortTable, ServicePriority.NodePort.FirstFragment, cookie, v6));
             flows.AddRange(SourcePortFlows.ForNode(network, GatewayEndpoint.HostSourceOf(gateway.PodCidrs.First(block => block.IsV6 == v6)), cookie));
             Add(PipelineTable.ConntrackState, ServicePriority.ConntrackState.RefusedToHost, host.Reg(ServiceLayout.Refused, 1), SnatTo(client));
             AddEndpoints(v6, host, client);
@@ -78,19 +67,17 @@ public static class HostServiceFlows
         void AddEndpoints(bool v6, Match host, IpAddress client)
         {
             const PipelineTable table = ServiceLayout.EndpointConntrackTable;
-            flows.AddRange(gateway.PodCidrs.Where(block => block.IsV6 == v6).Select(block => ToLocalPods(block, cookie)));
+            foreach (var block in CidrSets.RemoveNested(network.ClusterCidrs.Concat(gateway.PodCidrs)).Where(block => block.IsV6 == v6))
+                Add(table, ServicePriority.EndpointConntrack.HostToPod, host.To(block), FlowAction.Load(RegisterLayout.Translated, 1), ServiceGroups.Track);
             // An ICMP error gets its new source first. The node itself may send one for an external client, so the sender does not show whether the connection
             // is masqueraded. Also, the userspace datapath of Open vSwitch 3.1 corrupts an ICMPv6 error whose source NAT has to change.
             var error = host.CtState(CtStates.Rel | CtStates.Trk);
             var translate = ServiceLookupFlows.TranslateError(ServiceLayout.MasqueradeZone, ServiceLayout.SourceTable);
             var (source, gatewayIp) = (v6 ? OxmField.Ipv6Src : OxmField.IpSrc, GatewayEndpoint.GatewayOf(gateway.PodCidrs.First(block => block.IsV6 == v6)));
-            foreach (var block in network.ClusterCidrs.Where(block => block.IsV6 == v6))
-            {
-                Add(table, ServicePriority.EndpointConntrack.ErrorToPeer, error.To(block),
-                    FlowAction.SetField(source, gatewayIp.ToIPAddress()), FlowAction.Load(ServiceLayout.Masqueraded, 1), translate);
-                Add(table, ServicePriority.EndpointConntrack.NodeToPeer, host.Reg(RegisterLayout.FromNode, 1).To(block), [.. TrackTranslated]);
-                Add(table, ServicePriority.EndpointConntrack.ExternalToPeer, host.To(block), FlowAction.Load(ServiceLayout.Masqueraded, 1), SnatTo(gatewayIp));
-            }
+            Add(table, ServicePriority.EndpointConntrack.ErrorToPeer, error.Reg(ServiceLayout.NeedsMasquerade, 1),
+                FlowAction.SetField(source, gatewayIp.ToIPAddress()), FlowAction.Load(ServiceLayout.Masqueraded, 1), translate);
+            Add(table, ServicePriority.EndpointConntrack.ExternalToPeer, host.Reg(RegisterLayout.FromNode, 0).Reg(ServiceLayout.NeedsMasquerade, 1),
+                FlowAction.Load(ServiceLayout.Masqueraded, 1), SnatTo(gatewayIp));
             Add(table, ServicePriority.EndpointConntrack.ErrorToHost, error, FlowAction.SetField(source, client.ToIPAddress()), translate);
             Add(table, ServicePriority.EndpointConntrack.HostToHost, host, SnatTo(client));
         }
@@ -108,7 +95,7 @@ public static class HostServiceFlows
     }
 
     /// <summary>
-    /// The flows of one frontend (a Service port) for its node port and external addresses. The node itself gets endpoints by the policy for in-cluster
+    /// The flows of one frontend (a Service port) for the host's connections to its portals. The node itself gets endpoints by the policy for in-cluster
     /// clients, and external clients by the external traffic policy.
     /// </summary>
     /// <param name="hostAddresses">The host's addresses. A source range that contains one of them allows the node itself.</param>
@@ -121,11 +108,6 @@ public static class HostServiceFlows
             yield break;
         var cookie = new Cookie(ServicesFeature.FlowKind, ownerId);
         var to = Family(frontend.IsV6).InNetwork(network).NwProto(frontend.Protocol);
-        if (frontend.NodePort != 0)
-        {
-            yield return Flow(cookie, ServiceLayout.NodePortTable, ServicePriority.NodePort.Frontend,
-                Family(frontend.IsV6).NwProto(frontend.Protocol).TpDst(frontend.NodePort), [.. Enter(TrafficPolicy.Cluster)]);
-        }
         var host = to.FromSource(PacketSource.Gateway);
         // A portal is the internal address and port to which the host translates a frontend's connections.
         var portal = frontend.Portal();
@@ -159,19 +141,14 @@ public static class HostServiceFlows
         ActionList Enter(TrafficPolicy policy) => ServiceFlows.EntryActions(frontend, policy);
     }
 
-    /// <summary>Keeps the client's address for a local pod outside the node's pod CIDRs.</summary>
-    internal static IEnumerable<Flow> ForPod(NetworkParameters network, PodEndpoint pod) =>
-        from address in pod.Addresses
-        where !network.Gateway!.PodCidrs.Any(block => block.Contains(address))
-        select ToLocalPods(new Cidr(address, address.Width), new Cookie(FlowKind.Pod, pod.OwnerId));
+    /// <summary>Masquerades the external clients of pods in a CIDR whose node accepts no relayed packets, so that their replies return to this node.</summary>
+    internal static Flow MasqueradeTo(Cidr pods, Cookie cookie) => Flow(
+        cookie, ServiceLayout.EndpointConntrackTable, ServicePriority.EndpointConntrack.MarkPeer,
+        Match.Any.FromSource(PacketSource.Gateway).Reg(ServiceLayout.NeedsMasquerade, 0).To(pods),
+        FlowAction.Load(ServiceLayout.NeedsMasquerade, 1), FlowAction.Resubmit((byte)ServiceLayout.EndpointConntrackTable));
 
     /// <summary>Matches packets of pods and of the host. Their source values differ only in the lowest bit.</summary>
     internal static Match FromPodOrHost(this Match match) => match.Reg(RegisterLayout.SourceHighBits, (uint)PacketSource.Gateway >> 1);
-
-    private static ActionList TrackTranslated => [FlowAction.Load(RegisterLayout.Translated, 1), ServiceGroups.Track];
-
-    private static Flow ToLocalPods(Cidr block, Cookie cookie) => Flow(cookie, ServiceLayout.EndpointConntrackTable,
-        ServicePriority.EndpointConntrack.HostToLocalPod, Family(block.IsV6).FromSource(PacketSource.Gateway).To(block), [.. TrackTranslated]);
 
     private static FlowAction SnatTo(IpAddress source) => Masquerade(NatAction.Src(source.ToIPAddress()), isNew: true);
 

@@ -13,6 +13,7 @@ public sealed class ServiceFlowSource(ImmutableArray<Cidr> nodePortCidrs) : IFlo
 {
     private readonly AffinityTimeouts _affinityTimeouts = new();
     private FrontendPlan? _frontends;
+    private PeerPlan? _peers;
     private ServiceScope _scope;
 
     /// <summary>No event in the node's journal causes Service flows, because Services have a separate journal.</summary>
@@ -23,27 +24,34 @@ public sealed class ServiceFlowSource(ImmutableArray<Cidr> nodePortCidrs) : IFlo
     public void Start(NodeState state, NetworkParameters network, bool hasMeters)
     {
         _scope = state.Services.Scope;
-        _frontends = _scope == ServiceScope.Off ? null : new FrontendPlan(
-            state.Bridge.Configured!, network, state.Agent is { } agent ? FlowPlan.OwnerIdOf(ServiceEvents.Stream(agent.Node)) : 0, _scope, nodePortCidrs);
+        (_frontends, _peers) = (null, null);
+        if (_scope == ServiceScope.Off)
+            return;
+        var (bridge, ownerId) = (state.Bridge.Configured!, state.Agent is { } agent ? FlowPlan.OwnerIdOf(ServiceEvents.Stream(agent.Node)) : 0);
+        _frontends = new FrontendPlan(bridge, network, ownerId, _scope);
+        // Beside kube-proxy the option says nothing about the open addresses, and pods must not get past the bridge at any of them.
+        _peers = new PeerPlan(bridge, network, ownerId, _scope, _scope == ServiceScope.All ? nodePortCidrs : []);
     }
 
-    public Plan Update(Plan plan, NodeState state) => _frontends?.Update(plan, state.Services) ?? plan;
+    public Plan Update(Plan plan, NodeState state) => _frontends is null ? plan : _peers!.Update(_frontends.Update(plan, state.Services), state);
 
     public bool IsOutdated(NodeState state) => state.Services.Scope != _scope;
 
     public IEnumerable<Flow> ForPod(NetworkParameters network, PodEndpoint pod) =>
-        _frontends is null ? [] : [.. ServiceFlows.ForPod(network, pod), .. _scope == ServiceScope.All ? HostServiceFlows.ForPod(network, pod) : []];
+        _frontends is null ? [] : ServiceFlows.ForPod(network, pod);
 
     public IEnumerable<GroupUpdate> DiffGroups(NodeState before, NodeState after)
     {
         var scope = after.Services.Scope;
-        return ServedServices(after).ChangesSince(ServedServices(before)).Select(change =>
+        var frontends = ServedServices(after).ChangesSince(ServedServices(before)).Select(change =>
             new GroupUpdate(FrontendPlan.OwnerOf(change.New ?? change.Old!), GroupsOf(change.Old), GroupsOf(change.New))
             {
                 StaleConnections = ServiceConnections.StaleAfter(change, scope),
                 // An audit rereads Open vSwitch's flows, and gives the learned flows their new timeout.
                 NeedsAudit = change is { Old.AffinitySeconds: > 0 and var old, New.AffinitySeconds: > 0 and var seconds } && old != seconds,
             });
+        var stale = scope == ServiceScope.Off ? [] : ServiceConnections.StaleHostPorts(before, after).ToList();
+        return stale.Count == 0 ? frontends : frontends.Append(new GroupUpdate(PeerPlan.LocalOwner, [], []) { StaleConnections = stale });
 
         IEnumerable<GroupDescription> GroupsOf(ServiceFrontend? frontend) => frontend is null ? [] : FrontendGroups.For(frontend, scope);
     }

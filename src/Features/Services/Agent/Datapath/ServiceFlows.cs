@@ -62,12 +62,24 @@ public static class ServiceFlows
             Add(PipelineTable.Forward, ServicePriority.Forward.Refused, family.InNetwork(network).Reg(ServiceLayout.Refused, 1),
                 FlowAction.SetField(OxmField.EthSrc, VirtualMac.RejectMarker.Bits), FlowAction.SetField(OxmField.EthDst, gateway.Mac.Bits),
                 FlowAction.Load(RegisterLayout.OutPort, gateway.Port.Value), Goto(AfterForward));
+            AddRefusal(family);
             AddCommit(family);
             Add(PipelineTable.Output, ServicePriority.Output.MasqueradedReply,
                 family.CtState(CtStates.Rpl | CtStates.Trk).Reg(ServiceLayout.CtToServiceAndMasqueraded, 3),
                 FlowAction.Ct(zone: ServiceLayout.MasqueradeZone, table: (byte)PipelineTable.Output, nat: NatAction.Existing));
             Add(PipelineTable.Output, ServicePriority.Output.ServiceReply, family.CtState(CtStates.Rpl | CtStates.Trk).Reg(ServiceLayout.CtToService, 1),
                 Translate(PipelineTable.Output));
+        }
+
+        // A refused connection has no server that policies could match. It only reaches the host's reject rule, and its pod gets the answer.
+        void AddRefusal(Match family)
+        {
+            var refused = family.FromSource(PacketSource.Pod).Reg(ServiceLayout.Refused, 1);
+            Add(PipelineTable.ConntrackState, ServicePriority.ConntrackState.Refused, refused, Goto(PipelineTable.Forward));
+            Add(PipelineTable.ConntrackState, ServicePriority.ConntrackState.Refused,
+                family.FromSource(PacketSource.Gateway).CtState(CtStates.Rpl | CtStates.Trk).Reg(ServiceLayout.CtRefused, 1), Goto(PipelineTable.Forward));
+            Add(PipelineTable.Commit, ServicePriority.Commit.Refused, refused.CtState(CtStates.New | CtStates.Trk),
+                FlowAction.Ct(commit: true, zoneField: RegisterLayout.Zone, exec: [FlowAction.Load(ServiceLayout.CtRefused, 1)]), Goto(PipelineTable.Output));
         }
 
         // Marks whether a connection is to a Service. A connection may reuse the conntrack entry of an earlier one with the same addresses and ports, so
@@ -130,8 +142,8 @@ public static class ServiceFlows
     /// With session affinity, also one per endpoint, and a second one per group.
     /// </summary>
     /// <param name="hostAddresses">
-    /// The host's addresses. A Service address that the host also has is left to the host. If the bridge serves all clients, this applies only to ClusterIPs:
-    /// the other addresses are usually on the host's interfaces, and the Service takes just one port of them.
+    /// The host's addresses. A ClusterIP that the host also has is left to the host. A Service's other addresses are often on the host's interfaces,
+    /// and the Service takes just one port of them.
     /// </param>
     public static ImmutableArray<Flow> For(
         NetworkParameters network, ServiceFrontend frontend, IReadOnlySet<IpAddress> hostAddresses, ulong ownerId, ServiceScope scope = ServiceScope.Pods)
@@ -143,7 +155,7 @@ public static class ServiceFlows
         var flows = ImmutableArray.CreateBuilder<Flow>();
         var isForAll = scope == ServiceScope.All;
         var toPort = Family(frontend.IsV6).InNetwork(network).NwProto(frontend.Protocol).TpDst(frontend.Port);
-        foreach (var address in frontend.Addresses.Where(a => isForAll && a.Kind != ServiceAddressKind.Cluster || !hostAddresses.Contains(a.Address)))
+        foreach (var address in frontend.Addresses.Where(a => a.Kind != ServiceAddressKind.Cluster || !hostAddresses.Contains(a.Address)))
         {
             var to = toPort.To(address.Address);
             to = isForAll && address.Kind == ServiceAddressKind.Cluster ? to.FromPodOrHost() : to.FromSource(PacketSource.Pod);
@@ -157,6 +169,8 @@ public static class ServiceFlows
                 range => Flow(cookie, PipelineTable.Conntrack, ServicePriority.Conntrack.SourceRange, to.From(range), [.. enter])));
             flows.Add(Flow(cookie, PipelineTable.Conntrack, ServicePriority.Conntrack.Frontend, to));
         }
+        if (frontend.NodePort != 0)
+            flows.Add(NodePortFlows.ForNodePort(frontend, cookie));
         if (isForAll)
             flows.AddRange(HostServiceFlows.For(network, frontend, hostAddresses, ownerId));
         foreach (var policy in FrontendGroups.PoliciesOf(frontend, scope))

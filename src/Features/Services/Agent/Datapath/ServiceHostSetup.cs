@@ -21,21 +21,39 @@ public sealed record ServiceHostSetup(
     /// <summary>Whether the node reaches its node ports at 127.0.0.0/8 too.</summary>
     public bool HasLocalhostPorts { get; init; }
 
+    /// <summary>Null if the bridge serves no Services.</summary>
+    public ClientAddressRules? Clients { get; init; }
+
     public IEnumerable<Cidr> GatewayRoutes => Mappings is null ? [] : [.. GatewayLayout.ServiceDestinations(ServiceCidrs)];
 
     public static HostSetupFactory CreateFactory(ImmutableArray<Cidr> nodePortCidrs, bool hasLocalhostPorts, int minConntrackEntries)
     {
         var mappings = new HostMappings();
+        (object? Bridge, object? Tunnels, object? Prefixes, ClientAddressRules? Rules) cache = default;
         return state => new ServiceHostSetup(
             state.Services.Scope != ServiceScope.Off, mappings.Update(state.Bridge.Configured!, state.Services),
             state.Bridge.Configured!.ServiceCidrs ?? [], nodePortCidrs, minConntrackEntries)
         {
             HasLocalhostPorts = hasLocalhostPorts,
+            Clients = state.Services.Scope == ServiceScope.Off ? null : ClientRulesOf(state),
         };
+
+        // The same instance while the rules are the same, because every other one makes the host's table be compared again.
+        ClientAddressRules ClientRulesOf(NodeState state)
+        {
+            var bridge = state.Bridge.Configured!;
+            if (ReferenceEquals(cache.Bridge, bridge) && ReferenceEquals(cache.Tunnels, state.Tunnels) && ReferenceEquals(cache.Prefixes, state.Prefixes))
+                return cache.Rules!;
+            ImmutableArray<Cidr> masqueraded = [.. state.Tunnels.Values.SelectMany(tunnel => PeerPlan.MasqueradedCidrs(state, tunnel))];
+            var isSame = ReferenceEquals(cache.Bridge, bridge) && cache.Rules!.Masqueraded.SequenceEqual(masqueraded);
+            cache = (bridge, state.Tunnels, state.Prefixes, isSame ? cache.Rules : new ClientAddressRules(bridge.PodCidrs, masqueraded));
+            return cache.Rules!;
+        }
     }
 
     public NodeRulesetSpec AddRules(NodeRulesetSpec spec) => spec with
     {
+        Extensions = Clients is null ? spec.Extensions : [.. spec.Extensions, Clients],
         RefusedMac = RejectsWithoutEndpoints ? VirtualMac.RejectMarker.ToString() : null,
         Services = Mappings is not { } mappings ? null : new NodeServices
         {

@@ -32,6 +32,32 @@ internal static class SourcePortFlows
         return [.. DetectClashes(node, cookie), RemapPort(node.From(nodeAddress), nodeAddress, cookie)];
     }
 
+    /// <summary>
+    /// The same for an external client, which may use one source port at two entry nodes. Conntrack changes a port only together with the address, so
+    /// the packet gets <see cref="ServicePortal.RemapAddress"/> for that step, and then its own address again.
+    /// </summary>
+    public static IEnumerable<Flow> ForExternalClients(NetworkParameters network, Cookie cookie, bool v6)
+    {
+        var (family, remapAddress) = (Family(v6), ServicePortal.RemapAddress(v6));
+        var (source, target, originalSource) = v6 ? (OxmField.Ipv6Src, OxmField.Ipv6Dst, OxmField.CtIpv6Src) : (OxmField.IpSrc, OxmField.IpDst, OxmField.CtNwSrc);
+        var relayed = family.Reg(ServiceLayout.Relayed, 1).Reg(ServiceLayout.PortChecked, 0);
+        var local = family.FromSource(PacketSource.Gateway).Reg(RegisterLayout.FromNode, 0).InNetwork(network).Reg(ServiceLayout.PortChecked, 0);
+        var established = CtStates.Est | CtStates.Trk;
+        return
+        [
+            Clash(cookie, relayed.CtState(established, CtStates.Rpl), ServiceLayout.RelaySourceTable),
+            Clash(cookie, local.CtState(established, CtStates.Rpl).IsRelayedConnection(), ServiceLayout.SourcePortTable),
+            .. DetectByTcpState(relayed, cookie), .. DetectByTcpState(local, cookie),
+            RemapPort(relayed, remapAddress, cookie), RemapPort(local, remapAddress, cookie),
+            Flow(cookie, ServiceLayout.SourcePortTable, ServicePriority.SourcePort.Restore,
+                family.Reg(ServiceLayout.PortChecked, 1).CtState(CtStates.Snat | CtStates.Trk, CtStates.Inv).From(remapAddress),
+                FlowAction.Move(originalSource, source), FlowAction.Load(ServiceLayout.Remapped, 1), ServiceGroups.Track),
+            Flow(cookie, PipelineTable.Output, ServicePriority.Output.RemappedReply, family.CtState(CtStates.Rpl | CtStates.Trk).Reg(ServiceLayout.CtRemapped, 1),
+                FlowAction.SetField(target, remapAddress.ToIPAddress()),
+                FlowAction.Ct(zone: ServiceLayout.MasqueradeZone, table: (byte)PipelineTable.Output, nat: NatAction.Existing)),
+        ];
+    }
+
     /// <summary>Gives the connection of a client with this address another port.</summary>
     public static Flow RemapPort(Match client, IpAddress address, Cookie cookie) => Flow(
         cookie, ServiceLayout.SourcePortTable, ServicePriority.SourcePort.Change,
@@ -45,18 +71,26 @@ internal static class SourcePortFlows
     {
         var client = clients.Reg(ServiceLayout.PortChecked, 0);
         var established = client.CtState(CtStates.Est | CtStates.Trk, CtStates.Rpl);
-        Match[] clashes =
+        return
         [
-            established.Reg(RegisterLayout.Translated, 1).Reg(ServiceLayout.CtToService, 0),
-            established.Reg(RegisterLayout.Translated, 0).Reg(ServiceLayout.CtToService, 1),
-            // The userspace datapath marks the SYN invalid, and reports nothing about the conflicting connection.
-            client.NwProto(PortRange.Tcp).CtState(CtStates.Inv | CtStates.Trk).TcpFlags(TcpFlag.Syn, TcpFlag.Syn | TcpFlag.Ack),
+            Clash(cookie, established.Reg(RegisterLayout.Translated, 1).Reg(ServiceLayout.CtToService, 0), ServiceLayout.SourcePortTable),
+            Clash(cookie, established.Reg(RegisterLayout.Translated, 0).Reg(ServiceLayout.CtToService, 1), ServiceLayout.SourcePortTable),
+            .. DetectByTcpState(client, cookie),
         ];
-        foreach (var clash in clashes)
-            yield return Flow(cookie, PipelineTable.ConntrackState, ServicePriority.ConntrackState.PortClash, clash, Goto(ServiceLayout.SourcePortTable));
+    }
+
+    private static IEnumerable<Flow> DetectByTcpState(Match client, Cookie cookie)
+    {
+        // The userspace datapath marks the SYN invalid, and reports nothing about the conflicting connection.
+        yield return Clash(cookie, client.NwProto(PortRange.Tcp).CtState(CtStates.Inv | CtStates.Trk).TcpFlags(TcpFlag.Syn, TcpFlag.Syn | TcpFlag.Ack),
+            ServiceLayout.SourcePortTable);
+
         // Later packets of the remapped connection are outside the other connection's TCP window, or that connection has ended.
         yield return Flow(cookie, PipelineTable.ConntrackState, ServicePriority.ConntrackState.PortLookUp, client.UnknownMidStream(),
             FlowAction.Load(ServiceLayout.PortChecked, 1),
             FlowAction.Ct(zone: ServiceLayout.MasqueradeZone, table: (byte)ServiceLayout.SourcePortTable, nat: NatAction.Existing));
     }
+
+    private static Flow Clash(Cookie cookie, Match match, PipelineTable next) =>
+        Flow(cookie, PipelineTable.ConntrackState, ServicePriority.ConntrackState.PortClash, match, Goto(next));
 }

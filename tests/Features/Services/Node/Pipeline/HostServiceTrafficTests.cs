@@ -34,7 +34,7 @@ public sealed class HostServiceTrafficTests(PipelineLab lab) : IClassFixture<Pip
         {
             var identity = lab.Node1.Identity(v6).ToString();
             await _services.ServeAsync(Frontend(v6, endpoint));
-            Assert.Equal(sees.Replace("PEER", identity, StringComparison.Ordinal).Replace("CLIENT", identity, StringComparison.Ordinal),
+            Assert.Equal(sees.Replace("CLIENT", identity, StringComparison.Ordinal),
                 await LabTraffic.AskAsync(lab.Node1.Namespace, ClusterIp(v6), 80));
         }
     }
@@ -48,10 +48,7 @@ public sealed class HostServiceTrafficTests(PipelineLab lab) : IClassFixture<Pip
         foreach (var (endpoint, sees) in Endpoints(v6))
         {
             await _services.ServeAsync(Frontend(v6, endpoint));
-            Assert.Equal(
-                sees.Replace("PEER", lab.Node1.Parameters.Gateway!.PodCidrs.Single(c => c.IsV6 == v6).At(1).ToString(), StringComparison.Ordinal)
-                    .Replace("CLIENT", Outside(v6), StringComparison.Ordinal),
-                await LabTraffic.AskAsync(lab.Outside, Node(v6), NodePort));
+            Assert.Equal(sees.Replace("CLIENT", Outside(v6), StringComparison.Ordinal), await LabTraffic.AskAsync(lab.Outside, Node(v6), NodePort));
         }
     }
 
@@ -186,7 +183,7 @@ public sealed class HostServiceTrafficTests(PipelineLab lab) : IClassFixture<Pip
             await _services.ServeAsync(Frontend(v6, (pod.Address(v6), 7053)) with { Protocol = PortRange.Udp });
             Assert.Equal($"{name} {lab.Node1.Identity(v6)}", await LabTraffic.AskDatagramAsync(lab.Node1.Namespace, ClusterIp(v6), 80));
             Assert.Equal($"{name} {lab.Node1.Identity(v6)}", await LabTraffic.AskDatagramAsync(lab.Node1.Namespace, Node(v6), NodePort));
-            Assert.StartsWith($"{name} ", await LabTraffic.AskDatagramAsync(lab.Outside, Node(v6), NodePort), StringComparison.Ordinal);
+            Assert.Equal($"{name} {Outside(v6)}", await LabTraffic.AskDatagramAsync(lab.Outside, Node(v6), NodePort));
         }
     }
 
@@ -228,10 +225,10 @@ public sealed class HostServiceTrafficTests(PipelineLab lab) : IClassFixture<Pip
         Assert.Null(await LabTraffic.AskAsync(lab.Outside, lab.Node1.Address, 30099));
     }
 
-    /// <summary>A server in each place, and what it says: PEER stands for the client as pods of other nodes see it, CLIENT as pods here do.</summary>
+    /// <summary>A server in each place, and what it says. CLIENT stands for the address with which the client reaches pods.</summary>
     private ((string Address, int Port) Endpoint, string Sees)[] Endpoints(bool v6) =>
     [
-        ((lab.Pod1A.Address(v6), 8080), "1A CLIENT"), ((lab.Pod2A.Address(v6), 8080), "2A PEER"),
+        ((lab.Pod1A.Address(v6), 8080), "1A CLIENT"), ((lab.Pod2A.Address(v6), 8080), "2A CLIENT"),
         ((Node(v6), NodeServer), v6 ? "host1 100::3" : "host1 169.254.1.3"), ((v6 ? "fd00:30::2" : lab.Node2.Address, NodeServer), $"host2 {Node(v6)}"),
     ];
 

@@ -58,10 +58,33 @@ public sealed class ServiceFlowsTests
         };
         IEnumerable<Flow> flows =
         [
-            .. HostServiceFlows.For(PipelineExample.Network, [IpAddress.Parse("172.30.0.1")], 5).Where(IsIpv4),
+            .. HostServiceFlows.For(PipelineExample.Network, 5).Where(IsIpv4),
             .. HostServiceFlows.For(PipelineExample.Network, web, ImmutableHashSet<IpAddress>.Empty, 5),
+            HostServiceFlows.MasqueradeTo(Cidr.Parse("10.244.3.0/24"), new Cookie(FlowKind.Peer, 3)),
         ];
         Assert.Equal(string.Join('\n', flows.OrderBy(f => f.Table).Select(f => f.ToString())), Documented("host-services"));
+    }
+
+    [Fact]
+    public void The_document_shows_exactly_the_flows_for_node_ports_and_host_ports()
+    {
+        var (network, peer, cookie) = (PipelineExample.Network, PipelineExample.Peer, new Cookie(ServicesFeature.FlowKind, 5));
+        var web = new ServiceFrontend(5, "shop", "web", "", PortRange.Tcp, 80, [ServiceAddress.Parse("10.96.0.5")], 30080, [ServiceEndpoint.Parse("10.244.2.5:8080")]);
+        IEnumerable<Flow> flows =
+        [
+            NodePortFlows.ForAddress(network, network.LocalVteps[0], null, [], cookie), NodePortFlows.ForAddress(network, peer.Vteps[0], peer, [], cookie),
+            NodePortFlows.ForNodePort(web, cookie),
+            .. NodePortFlows.ForHostPorts([new(new HostPort(8125, 125, "udp", null), web.Endpoints[0].Address)], peer, cookie),
+            .. NodePortFlows.ForLocalPolicy(web, _ => peer, cookie), .. NodePortFlows.For(network, 5).Where(IsIpv4),
+        ];
+        Assert.Equal(string.Join('\n', flows.OrderBy(f => f.Table).Select(f => f.ToString())), Documented("node-ports"));
+    }
+
+    [Fact]
+    public void The_document_shows_exactly_the_flows_for_relays()
+    {
+        var flows = RelayFlows.ForPeer(PipelineExample.Network, PipelineExample.Peer).Concat(RelayFlows.For(PipelineExample.Network, 5)).Where(IsIpv4);
+        Assert.Equal(string.Join('\n', flows.OrderBy(f => f.Table).Select(f => f.ToString())), Documented("relays"));
     }
 
     [Fact]
@@ -70,7 +93,7 @@ public sealed class ServiceFlowsTests
         Assert.Equal(
             string.Join('\n', Flows(PipelineExample.Network with { IsUserspace = true }).Except(Flows(PipelineExample.Network))), Documented("userspace"));
 
-        static IEnumerable<string> Flows(NetworkParameters network) => ServiceFlows.For(network, 5).Concat(HostServiceFlows.For(network, [], 5))
+        static IEnumerable<string> Flows(NetworkParameters network) => ServiceFlows.For(network, 5).Concat(NodePortFlows.For(network, 5))
             .Concat(ServiceFlows.ForPod(network, PipelineExample.Pod)).Where(IsIpv4).OrderBy(f => f.Table).Select(f => f.ToString());
     }
 
@@ -85,10 +108,10 @@ public sealed class ServiceFlowsTests
         var flows = FlowTables.Of(AgentTestOptions.NewFlowPlan().Compute(state).Values.SelectMany(f => f).Select(f => f.Flow));
         var packet = Packet.Parse("in_port=11,tcp,dl_src=0a:58:00:00:00:0b,dl_dst=0a:fa:b0:00:00:01,nw_src=10.244.1.11,nw_dst=10.96.0.1,tp_dst=80");
 
-        // A pod can't keep itself away, and always reaches its own node.
+        // A pod always reaches itself. Its own node needs a rule like any other server.
         Assert.Equal(
             [
-                "back, not from itself: 10.244.1.11:8080", "dropped", "to the host: 172.30.0.1:8080", "to the host: 172.30.0.9:8080",
+                "back, not from itself: 10.244.1.11:8080", "dropped", "to the host: 172.30.0.9:8080",
                 "to the peer: 10.244.2.5:8080",
             ],
             Ends(flows, ServiceGroups.For(frontend).ToImmutableDictionary(g => g.Id), packet, s_pods[0].Addresses[0]));
@@ -145,6 +168,36 @@ public sealed class ServiceFlowsTests
         var after = plan.Compute(state.With(state.Services.Apply(2, new ServicesChanged("test", [], [], [change]))));
         Assert.True(new ProgrammedFlows().Diff(before).Added.Length > 0);
         Assert.All(before, owned => Assert.True(after[owned.Key] == owned.Value, $"{owned.Key} is made anew"));
+    }
+
+    [Fact]
+    public void After_peers_and_host_ports_have_changed_the_plan_is_that_of_a_new_agent()
+    {
+        var local = Frontend(1, "10.96.0.1") with { NodePort = 30080, ExternalPolicy = TrafficPolicy.Local, Endpoints = [ServiceEndpoint.Parse("10.244.7.5:80")] };
+        var hostPort = new PodHostPort(new HostPort(53, 5353, "udp", null), IpAddress.Parse("10.244.7.5"));
+        var (plan, start) = (AgentTestOptions.NewFlowPlan(), StateWith(ServiceScope.All, local));
+        var (legacy, sharing) = (Tunnel("node-7", 7), Tunnel("node-8", 8));
+        NodeState[] states =
+        [
+            start, With(legacy), With(legacy with { HostPorts = [hostPort] }, sharing), With(sharing),
+            With(sharing).With(start.Services.WithHostPorts([hostPort]).With([], [1])), start,
+        ];
+
+        foreach (var state in states)
+        {
+            var flows = plan.Compute(state).Values.SelectMany(f => f).ToList();
+            Assert.Equal(AgentTestOptions.NewFlowPlan().Compute(state).Values.SelectMany(f => f).Select(f => f.Text.Text), flows.Select(f => f.Text.Text));
+            Assert.Distinct(flows.Select(f => f.Flow.Key));
+        }
+        var flush = Assert.Single(ServiceConnections.StaleHostPorts(states[2], states[3]));
+        Assert.Equal((53, "10.244.7.5"), (flush.Original.DestinationPort, $"{flush.Reply.Source}"));
+        Assert.Single(ServiceConnections.StaleHostPorts(states[4], start));
+
+        NodeState With(params TunnelEvent.TunnelOpened[] tunnels) => start with { Tunnels = start.Tunnels.SetItems(tunnels.ToDictionary(t => t.Peer)) };
+
+        // Both report the address of the NAT that they are behind.
+        static TunnelEvent.TunnelOpened Tunnel(string name, int number) => new(new NodeName(name), name, [IpAddress.Parse($"172.30.0.{number}")],
+            [Cidr.Parse($"10.244.{number}.0/24")], Addresses: [IpAddress.Parse("192.0.2.1")]);
     }
 
     [Fact]
