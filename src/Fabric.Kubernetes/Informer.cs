@@ -16,7 +16,7 @@ namespace Fabric.Kubernetes;
 /// <param name="log">Gets a line when the API server stops responding, and when it recovers.</param>
 /// <param name="jitter">Returns a random number from 0 to 1 for each retry delay, so that a thousand informers don't reconnect at once.</param>
 public sealed class Informer<T, TCached>(IKubernetesApi api, ResourceKind<T> kind, ObjectQuery query, Func<T, TCached> transform, TimeProvider time,
-    ILogger log, Func<double>? jitter = null)
+    ILogger log, Func<double>? jitter = null) : ObjectCache<TCached>(kind.Kind)
     where T : class, IApiObject
 {
     /// <summary>Limits the number of complete objects in memory.</summary>
@@ -35,7 +35,7 @@ public sealed class Informer<T, TCached>(IKubernetesApi api, ResourceKind<T> kin
     /// <summary>How long a confirmed version is offered as a snapshot. API servers confirm it with a bookmark about every minute.</summary>
     private static readonly TimeSpan MaxSnapshotAge = TimeSpan.FromMinutes(3);
 
-    private readonly CachedList<T> _cachedList = new(api, kind, query, time);
+    private CachedList<T>? _cachedList;
     private string? _version;
     private long? _confirmedAt;
     private bool _isSnapshotUnconfirmed;
@@ -54,13 +54,8 @@ public sealed class Informer<T, TCached>(IKubernetesApi api, ResourceKind<T> kin
     /// <remarks>The cache returns a list in one piece, so this is for a small result (Kubernetes API concepts, "Resource versions").</remarks>
     public bool ListsFromCache { get; init; }
 
-    /// <summary>
-    /// Called with the cached value of each added or updated object, and with the default value for a deleted one. A relist reports all objects again.
-    /// </summary>
-    public Action<ObjectKey, TCached?>? OnChanged { get; init; }
-
-    /// <summary>Raised with the kind and key of the object that a watch event has changed, before <see cref="OnChanged"/> and <see cref="Changed"/>.</summary>
-    internal event Action<string, ObjectKey>? ObjectChanged;
+    /// <summary>Called after each complete list, once all its objects have been reported.</summary>
+    internal Action? OnListed { get; init; }
 
     /// <summary>
     /// Whether the kind is optional. While its CRD is missing, the informer is empty, reports no fault, and waits for the CRD. If the kind disappears
@@ -68,7 +63,7 @@ public sealed class Informer<T, TCached>(IKubernetesApi api, ResourceKind<T> kin
     /// </summary>
     public bool IsOptional { get; init; }
 
-    /// <summary>Whether to log that the kind's definition is missing. It is a <see cref="Fault"/> either way.</summary>
+    /// <summary>Whether to log that the kind's definition is missing. It is a fault either way.</summary>
     public bool LogsMissingKind { get; init; } = true;
 
     /// <summary>A snapshot source that is tried before each list. If the API server rejects the snapshot's version, the informer lists.</summary>
@@ -78,20 +73,8 @@ public sealed class Informer<T, TCached>(IKubernetesApi api, ResourceKind<T> kin
     public InformerSnapshot<TCached>? Snapshot =>
         _confirmedAt is { } confirmed && time.GetElapsedTime(confirmed) < MaxSnapshotAge && _version is { } version ? new(Objects, version) : null;
 
-    /// <summary>Raised after each change of <see cref="Objects"/>, <see cref="HasSynced"/> or <see cref="Fault"/>.</summary>
-    public ChangeSignal Changed { get; } = new();
-
-    /// <summary>Whether all objects have been read once.</summary>
-    public bool HasSynced { get; private set; }
-
     /// <summary>Whether the kind's CRD is known to be missing.</summary>
     public bool IsKindMissing { get; private set; }
-
-    /// <summary>The objects as last read.</summary>
-    public ImmutableSortedDictionary<ObjectKey, TCached> Objects { get; private set; } = ImmutableSortedDictionary<ObjectKey, TCached>.Empty;
-
-    /// <summary>The current list or watch error, or null.</summary>
-    public KubernetesException? Fault { get; private set; }
 
     /// <summary>The name in messages. It includes the selector, because an agent may watch one kind twice, such as its own Node and all Nodes.</summary>
     private string DisplayName => (query.FieldSelector ?? query.LabelSelector) is { } selector ? $"{kind} ({selector})" : $"{kind}";
@@ -147,6 +130,9 @@ public sealed class Informer<T, TCached>(IKubernetesApi api, ResourceKind<T> kin
         }
     }
 
+    /// <summary>Makes the next <see cref="RunAsync"/> begin with a list of these objects. The cache and the fault stay until then.</summary>
+    internal void Reset(ObjectQuery objects) => (query, _cachedList, _version, _confirmedAt, _attempts) = (objects, null, null, null, 0);
+
     private async Task LoadAsync(CancellationToken cancellationToken)
     {
         var mayUseSnapshot = !_isSnapshotUnconfirmed;
@@ -186,7 +172,7 @@ public sealed class Informer<T, TCached>(IKubernetesApi api, ResourceKind<T> kin
 
     private async Task<string?> ListAsync(Action<ObjectKey, TCached> add, CancellationToken cancellationToken)
     {
-        var page = ListsFromCache ? await _cachedList.TryReadAsync(cancellationToken) : null;
+        var page = ListsFromCache ? await (_cachedList ??= new(api, kind, query, time)).TryReadAsync(cancellationToken) : null;
         page ??= await api.ListAsync(kind, query, PageSize, continueFrom: null, resourceVersion: null, cancellationToken);
         while (true)
         {
@@ -210,6 +196,7 @@ public sealed class Informer<T, TCached>(IKubernetesApi api, ResourceKind<T> kin
             foreach (var (key, cached) in all)
                 notify(key, cached);
         }
+        OnListed?.Invoke();
         Changed.Raise();
     }
 
@@ -261,29 +248,10 @@ public sealed class Informer<T, TCached>(IKubernetesApi api, ResourceKind<T> kin
         (_isSnapshotUnconfirmed, _attempts) = (false, 0);
         ConfirmVersion(e.Version);
         ClearFault();
-        var before = Objects;
-        switch (e)
-        {
-            case WatchEvent<T>.Upserted upserted:
-                var cached = transform(upserted.Object);
-                // This returns the same dictionary if it has an equal value.
-                Objects = Objects.SetItem(ObjectKey.Of(upserted.Object), cached);
-                Notify(ObjectKey.Of(upserted.Object), cached);
-                break;
-            case WatchEvent<T>.Deleted deleted:
-                Objects = Objects.Remove(ObjectKey.Of(deleted.Object));
-                Notify(ObjectKey.Of(deleted.Object), default);
-                break;
-        }
-        if (!ReferenceEquals(before, Objects))
-            Changed.Raise();
-
-        void Notify(ObjectKey key, TCached? value)
-        {
-            if (!ReferenceEquals(before, Objects))
-                ObjectChanged?.Invoke(kind.Kind, key);
-            OnChanged?.Invoke(key, value);
-        }
+        if (e is WatchEvent<T>.Upserted upserted)
+            Set(ObjectKey.Of(upserted.Object), transform(upserted.Object));
+        else if (e is WatchEvent<T>.Deleted deleted)
+            Remove(ObjectKey.Of(deleted.Object));
     }
 
     /// <summary>Handles a 404: checks that the kind is really absent, and watches its definition. Polling would be most of an idle agent's requests.</summary>

@@ -27,6 +27,7 @@ internal static class KubernetesFeature
         .AddSingleton(s => s.GetRequiredService<KubernetesLink>().CallObserver)
         .AddSingleton(s => s.GetRequiredService<KubernetesLink>().OwnNode)
         .AddSingleton(s => s.GetRequiredService<KubernetesLink>().Pods)
+        .AddSingleton(s => s.Create<ServiceWatches>(s.GetLogger<ServiceWatches>()))
         .AddPart(s =>
         {
             var pods = s.GetRequiredService<KnownPods>();

@@ -70,8 +70,7 @@ public sealed class ObjectWriter(IKubernetesApi api, WorkQueues queues, string n
     /// The watch returns every write as a change, and a reconciler's pass reads all objects. So while more writes wait, such echoes are reported after a delay
     /// that grows with the number of objects. Other changes, and the echoes of the last writes, are reported at once.
     /// </remarks>
-    public async Task ForwardChangesAsync<T, TCached>(Informer<T, TCached> informer, ChangeSignal target, CancellationToken cancellationToken)
-        where T : class, IApiObject
+    public async Task ForwardChangesAsync<TCached>(ObjectCache<TCached> informer, ChangeSignal target, CancellationToken cancellationToken)
     {
         var (changed, echoes) = (informer.Changed, 0);
         informer.ObjectChanged += CountEcho;

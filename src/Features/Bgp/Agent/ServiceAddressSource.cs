@@ -4,15 +4,15 @@ using Fabric.Agent.Options;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 using Fabric.VirtualIps;
-using Microsoft.Extensions.Logging;
 
 namespace Fabric.Bgp.Agent;
 
 /// <summary>The Services' addresses, and where they have endpoints.</summary>
-internal sealed record ServiceAddresses(ImmutableSortedDictionary<ObjectKey, RoutableService> Services, ImmutableDictionary<ObjectKey, SliceSummary> Slices)
+internal sealed record ServiceAddresses(ImmutableSortedDictionary<ObjectKey, RoutableService> Services,
+    ImmutableSortedDictionary<ObjectKey, SliceSummary> Slices)
 {
     public static ServiceAddresses None { get; } =
-        new(ImmutableSortedDictionary<ObjectKey, RoutableService>.Empty, ImmutableDictionary<ObjectKey, SliceSummary>.Empty);
+        new(ImmutableSortedDictionary<ObjectKey, RoutableService>.Empty, ImmutableSortedDictionary<ObjectKey, SliceSummary>.Empty);
 }
 
 internal sealed record RoutableService(ImmutableSortedDictionary<string, string>? Labels, ImmutableArray<RoutableAddress> Addresses)
@@ -51,30 +51,20 @@ internal sealed record SliceSummary(ObjectKey Service, bool IsV6, bool IsServing
             (slice.Endpoints ?? []).Any(e => e.NodeName == node.Value && e.Conditions?.Ready != false));
 }
 
-/// <summary>Watches Services and EndpointSlices, from the first time that they are needed. Lives on the event loop.</summary>
-internal sealed class ServiceAddressSource
+/// <summary>Follows Services and EndpointSlices, from the first time that they are needed. Lives on the event loop.</summary>
+internal sealed class ServiceAddressSource(ServiceWatches watches, NodeOptions options)
 {
-    private readonly Informer<ServiceObject, RoutableService> _services;
-    private readonly Informer<EndpointSliceObject, SliceSummary?> _slices;
+    private readonly SharedInformer<ServiceObject, RoutableService> _services = new(watches.Services, RoutableService.Of);
+
+    // Most endpoint changes leave the summaries equal, so that no new BGP plan is computed.
+    private readonly SharedInformer<EndpointSliceObject, SliceSummary> _slices = new(watches.Slices, slice => SliceSummary.Of(slice, options.NodeName));
     private readonly AsyncSignal _needed = new();
-
-    // Most endpoint changes leave the summaries equal. This instance is then kept, so that no new BGP plan is computed.
-    private ImmutableDictionary<ObjectKey, SliceSummary> _summaries = ServiceAddresses.None.Slices;
-
-    public ServiceAddressSource(IKubernetesApi api, NodeOptions options, TimeProvider time, ILogger<ServiceAddressSource> log, Func<double> jitter)
-    {
-        _services = new(api, ServiceObject.Resource, ObjectQuery.All, RoutableService.Of, time, log, jitter);
-        _slices = new(api, EndpointSliceObject.Resource, ObjectQuery.All, slice => SliceSummary.Of(slice, options.NodeName), time, log, jitter)
-        {
-            OnChanged = (key, summary) => _summaries = summary is null ? _summaries.Remove(key) : _summaries.SetItem(key, summary),
-        };
-    }
 
     /// <returns>Null until all have been read.</returns>
     public ServiceAddresses? Read()
     {
         _needed.Set();
-        return _services.HasSynced && _slices.HasSynced ? new ServiceAddresses(_services.Objects, _summaries) : null;
+        return _services.HasSynced && _slices.HasSynced ? new ServiceAddresses(_services.Objects, _slices.Objects) : null;
     }
 
     public async Task RunAsync(Action changed, CancellationToken cancellationToken)

@@ -5,13 +5,12 @@ using Fabric.Actors;
 using Fabric.Agent.Base;
 using Fabric.Entities;
 using Fabric.Kubernetes;
-using Microsoft.Extensions.Logging;
 
 namespace Fabric.Diagnosis.Agent;
 
 /// <summary>Records all Services and EndpointSlices while this node is one of the <see cref="ServiceRecorders"/>. Lives on the event loop.</summary>
-internal sealed class ServiceWatcher(IKubernetesApi api, Func<NodeState> state, JoinProgress join, EvidenceRecorder recorder, ChangeTracker changes,
-    TimeProvider time, ILogger<ServiceWatcher> log, Func<double> jitter) : IAgentPart
+internal sealed class ServiceWatcher(ServiceWatches watches, Func<NodeState> state, JoinProgress join, EvidenceRecorder recorder, ChangeTracker changes,
+    TimeProvider time) : IAgentPart
 {
     /// <summary>Limits the time for which one event blocks the event loop.</summary>
     private const int ObjectsPerEvent = 200;
@@ -57,9 +56,8 @@ internal sealed class ServiceWatcher(IKubernetesApi api, Func<NodeState> state, 
 
     private Task RecordAsync(CancellationToken cancellationToken)
     {
-        var services = new TrackedKind<ServiceObject, ServiceRecord>(Watch(ServiceObject.Resource, Read), EvidenceJson.Default.ServiceRecord);
-        var slices = new TrackedKind<EndpointSliceObject, SliceRecord>(
-            Watch(EndpointSliceObject.Resource, ServiceRecords.Of), EvidenceJson.Default.SliceRecord);
+        var services = new TrackedKind<ServiceObject, ServiceRecord>(Watch(watches.Services, Read), EvidenceJson.Default.ServiceRecord);
+        var slices = new TrackedKind<EndpointSliceObject, SliceRecord>(Watch(watches.Slices, ServiceRecords.Of), EvidenceJson.Default.SliceRecord);
         recorder.ServiceChanges = recorded => services.Informer.HasSynced && slices.Informer.HasSynced ? Changes(recorded) : [];
         return TaskGroup.RunAsync(token =>
         [
@@ -80,14 +78,15 @@ internal sealed class ServiceWatcher(IKubernetesApi api, Func<NodeState> state, 
             await Task.Delay(s_recorderCheckInterval, time, cancellationToken);
     }
 
-    private Func<Action<ObjectKey>, Informer<T, TRecord>> Watch<T, TRecord>(ResourceKind<T> kind, Func<T, TRecord> read)
-        where T : class, IApiObject => markDirty => new(api, kind, ObjectQuery.All, read, time, log, jitter)
+    private Func<Action<ObjectKey>, SharedInformer<T, TRecord>> Watch<T, TRecord>(SharedWatch<T> watch, Func<T, TRecord> read)
+        where T : class, IApiObject
+        where TRecord : class => markDirty => new(watch, read)
         {
             OnChanged = (key, record) =>
             {
                 markDirty(key);
                 if (record is null)
-                    changes.Deleted(kind.Kind, key);
+                    changes.Deleted(watch.Kind.Kind, key);
             },
         };
 
@@ -107,10 +106,10 @@ internal sealed class ServiceWatcher(IKubernetesApi api, Func<NodeState> state, 
         private readonly HashSet<ObjectKey> _dirtyKeys = [];
         private bool _isInSync;
 
-        public TrackedKind(Func<Action<ObjectKey>, Informer<T, TRecord>> watch, JsonTypeInfo<TRecord> json) =>
+        public TrackedKind(Func<Action<ObjectKey>, SharedInformer<T, TRecord>> watch, JsonTypeInfo<TRecord> json) =>
             (Informer, _json) = (watch(key => _dirtyKeys.Add(key)), json);
 
-        public Informer<T, TRecord> Informer { get; }
+        public SharedInformer<T, TRecord> Informer { get; }
 
         public IEnumerable<(ImmutableArray<TRecord> Set, ImmutableArray<string> Removed)> Changes(ImmutableSortedDictionary<string, TRecord> recorded)
         {

@@ -4,7 +4,7 @@ using Fabric.Policy.Agent;
 
 namespace Fabric.FlowRecords.Agent;
 
-/// <summary>Adds the names that need a remote lookup: other nodes' pods, and kube-proxy's Services. Lives on the event loop.</summary>
+/// <summary>Adds the names that the node's state lacks: of other nodes' pods, and of Services without a frontend. Lives on the event loop.</summary>
 /// <param name="services">Null without Kubernetes.</param>
 internal sealed class FlowNamer(RemotePodNames pods, ServiceNames? services = null)
 {
@@ -14,8 +14,6 @@ internal sealed class FlowNamer(RemotePodNames pods, ServiceNames? services = nu
                               from end in new[] { record.Flow.Source, record.Flow.Target }
                               where end.IsUnnamed && end.Node != node
                               select (record.Flow.Network, end, record.Last), cancellationToken);
-        if (services is not null && records.Any(r => r.Flow.Service is { Name: null }) && !cancellationToken.IsCancellationRequested)
-            await services.EnsureStartedAsync(cancellationToken);
         return [.. records.Select(record => record with { Flow = WithNames(record.Flow, record) })];
     }
 

@@ -33,13 +33,11 @@ internal sealed class ServiceFollower : IAgentPart, IStatusSource
 
     private static readonly ObjectQuery ProxiedQuery = new(LabelSelector: ServiceObjectReader.Selector);
 
-    private readonly IKubernetesApi _api;
+    private readonly ServiceWatches _watches;
     private readonly OwnNode _ownNode;
     private readonly NodeOptions _options;
     private readonly NodeProjection _projection;
     private readonly TimeProvider _time;
-    private readonly ILogger _log;
-    private readonly Func<double> _jitter;
     private readonly Func<CancellationToken, Task<ServiceJournal>> _openJournal;
     private readonly ServiceFaultReporter _faults;
     private readonly KubeProxyRules _kubeProxy;
@@ -49,8 +47,8 @@ internal sealed class ServiceFollower : IAgentPart, IStatusSource
     private FrontendCauses _causes = new();
     private ServiceJournal _journal = null!;
     private ServiceTable _services = new(ServiceState.Empty);
-    private Informer<ServiceObject, ServiceDefinition?>? _objects;
-    private Informer<EndpointSliceObject, SliceDefinition?>? _slices;
+    private SharedInformer<ServiceObject, ServiceDefinition>? _objects;
+    private SharedInformer<EndpointSliceObject, SliceDefinition>? _slices;
 
     /// <summary>Whether the last pass has left Services of its batch to the next one.</summary>
     private bool _isInBatch;
@@ -61,17 +59,15 @@ internal sealed class ServiceFollower : IAgentPart, IStatusSource
     /// <param name="projection">Must be loaded.</param>
     /// <param name="openJournal">Opens the journal.</param>
     /// <param name="isLeader">Whether this node is the leader, which reports on behalf of all agents.</param>
-    /// <param name="jitter">Returns a new random number from 0 to 1 on each call.</param>
-    public ServiceFollower(IKubernetesApi api, OwnNode ownNode, NodeOptions options, NodeProjection projection,
+    public ServiceFollower(IKubernetesApi api, ServiceWatches watches, OwnNode ownNode, NodeOptions options, NodeProjection projection,
         Func<CancellationToken, Task<ServiceJournal>> openJournal,
-        Func<bool> isLeader, WorkQueues queues, ILoggerFactory loggers, Func<double> jitter)
+        Func<bool> isLeader, WorkQueues queues, ILoggerFactory loggers)
     {
-        var time = queues.Time;
-        (_api, _ownNode, _options, _projection, _openJournal, _time, _log, _jitter) =
-            (api, ownNode, options, projection, openJournal, time, loggers.CreateLogger<ServiceFollower>(), jitter);
+        var (time, log) = (queues.Time, loggers.CreateLogger<ServiceFollower>());
+        (_watches, _ownNode, _options, _projection, _openJournal, _time) = (watches, ownNode, options, projection, openJournal, time);
         _pacer = new BatchPacer(time);
         _updates = queues.Create(new("services") { Applies = "Services" });
-        _writes = queues.Create(new("service-journal") { Problem = JournalProblem, MaxBackoff = 2 * JournalInterval }, _log);
+        _writes = queues.Create(new("service-journal") { Problem = JournalProblem, MaxBackoff = 2 * JournalInterval }, log);
         _faults = new ServiceFaultReporter(api, options.NodeName, () => _services.Problems, isLeader, queues, loggers.CreateLogger<ServiceFaultReporter>());
         _kubeProxy = new KubeProxyRules(KubeProxyRules.FindCleanupCommands, time, loggers.CreateLogger<KubeProxyRules>());
     }
@@ -135,12 +131,13 @@ internal sealed class ServiceFollower : IAgentPart, IStatusSource
             var zone = ZoneOf(_ownNode.Current);
             var services = _services = new ServiceTable(_projection.State.Services);
             var reader = new EndpointSliceReader(_options.NodeName.Value, zone);
-            _objects = new(_api, ServiceObject.Resource, ProxiedQuery, ServiceObjectReader.Read, _time, _log, _jitter)
+            _objects = new(_watches.Services, ServiceObjectReader.Read)
             {
                 OnChanged = (key, service) => services.SetService(key.Namespace!, key.Name, service, ReasonOf("Service", key, service)),
             };
-            _slices = new(_api, EndpointSliceObject.Resource, ProxiedQuery, reader.Read, _time, _log, _jitter)
+            _slices = new(_watches.Slices, reader.Read)
             {
+                Query = ProxiedQuery,
                 OnChanged = (key, slice) => services.SetSlice(key.Namespace!, key.Name, slice, ReasonOf("EndpointSlice", key, slice)),
             };
             await TaskGroup.RunAsync(token =>

@@ -21,7 +21,8 @@ internal static class VirtualIpParts
         .AddClusterStream(ClusterAddresses.Stream, VirtualIpStreams.Addresses)
         .AddClusterStream(AddressAssignments.Stream, VirtualIpStreams.AddressAssignments)
         .AddSingleton<Func<LeaderTerm, IAddressObjects?>>(s => term => s.GetService<IKubernetesApi>() is not { } api ? null
-            : new KubernetesAddressObjects(api, s.GetServices<Func<LeaderTerm, IAddressClaimSource>>().Select(create => create(term)),
+            : new KubernetesAddressObjects(api, s.GetRequiredService<ServiceWatches>(),
+                s.GetServices<Func<LeaderTerm, IAddressClaimSource>>().Select(create => create(term)),
                 s.GetRequiredService<NodeOptions>().NodeName, s.GetRequiredService<WorkQueues>(), s.GetLogger<KubernetesAddressObjects>()))
         .AddSingletonController((s, term) => new AddressController(term, s.GetRequiredService<Func<LeaderTerm, IAddressObjects?>>()(term),
             s.GetRequiredService<NodeOptions>().VirtualIps.IgnoresExcludeLabel))

@@ -3,6 +3,7 @@ using Fabric.Actors;
 using Fabric.Cluster.Tests;
 using Fabric.Diagnosis.Agent;
 using Fabric.Entities;
+using Fabric.Kubernetes;
 using Fabric.Messages;
 using Fabric.Node.Tests.Kubernetes;
 
@@ -24,8 +25,9 @@ public sealed class ServiceWatcherTests
         };
         var recorder = new EvidenceRecorder(_ => throw new NotSupportedException(), null!, new WorkQueues(time), observed.Log<EvidenceRecorder>());
         using var ending = new CancellationTokenSource();
-        var running = new ServiceWatcher(observed.Api, () => state, new JoinProgress(() => hasMesh, _ => isProgramming), recorder,
-            new ChangeTracker(recorder.Add, _ => true, time), time, observed.Log<ServiceWatcher>(), () => 0).RunAsync(ending.Token);
+        var watches = new ServiceWatches(observed.Api, time, observed.Log<ServiceWatches>());
+        var running = new ServiceWatcher(watches, () => state, new JoinProgress(() => hasMesh, _ => isProgramming), recorder,
+            new ChangeTracker(recorder.Add, _ => true, time), time).RunAsync(ending.Token);
 
         await Task.Delay(TimeSpan.FromMinutes(1), time);
         (state, hasMesh) = (state with { Tunnels = Tunnels(peers) }, true);

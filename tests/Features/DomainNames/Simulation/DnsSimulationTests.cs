@@ -324,7 +324,7 @@ public sealed class DnsSimulationTests
                 var recorder = _recorder = new DnsRecorder(
                     token => FeatureJournalWriter.ReadAsync(DnsHistory.Instance, disk, new NodeName("a"), s_options.Retention, host, fold.Clock, token),
                     new WorkQueues(time), loggers.CreateLogger<DnsRecorder>());
-                var resolvers = new TrustedResolvers(s_options, () => [], time, loggers.CreateLogger<TrustedResolvers>(), () => 0);
+                var resolvers = new TrustedResolvers(s_options, () => [], time);
                 _learner = new AnswerLearner(s_options, recorder, resolvers.Contains);
                 var scanner = new ConnectionScanner(_learner, (_, _) => Task.FromResult(true), time);
                 var interceptor = new DnsInterceptor(s_options, _bridge.ConnectorOf(process), _learner, recorder, resolvers, scanner, fold, time,

@@ -1,5 +1,6 @@
 using Fabric.Actors;
 using Fabric.Egress.Agent;
+using Fabric.Kubernetes;
 using Fabric.Lab;
 using Fabric.Messages;
 using Fabric.VirtualIps.Agent;
@@ -110,7 +111,8 @@ public sealed class EgressAddressTests
         {
             NodeObjects = nodes,
             FollowAddresses = (w, term) =>
-                new KubernetesAddressObjects(api.Client, [new EgressClaimSource(term, api.Client, new CallbackLogger(w.Troubles.Add))], new NodeName("node-a"),
+                new KubernetesAddressObjects(api.Client, new ServiceWatches(api.Client, time, new CallbackLogger(w.Troubles.Add)),
+                    [new EgressClaimSource(term, api.Client, new CallbackLogger(w.Troubles.Add))], new NodeName("node-a"),
                     new WorkQueues(time), new CallbackLogger(w.Troubles.Add)),
         };
         world.Start(0);

@@ -4,6 +4,7 @@ using Fabric.Agent.Options;
 using Fabric.Cluster.Tests;
 using Fabric.Contracts;
 using Fabric.Datapath.Reconcile;
+using Fabric.Kubernetes;
 using Fabric.Messages;
 using Fabric.Node.Tests.Kubernetes;
 using Fabric.Services;
@@ -78,9 +79,9 @@ internal sealed class ServiceNode
         Fold = new NodeProjection(new MemoryJournal(), NodeEvents.Catalog, new HlcClock(_time, default));
         var own = new OwnNode(Api.Api, Options.NodeName, _time, Api.Log<OwnNode>());
         _host = HostOf(++_incarnation, Fold.Clock, _time);
-        Follower = new ServiceFollower(Api.Api, own, Options, Fold,
+        Follower = new ServiceFollower(Api.Api, new ServiceWatches(Api.Api, _time, Api.Log<ServiceWatches>()), own, Options, Fold,
             cancellationToken => ServiceJournal.ReadAsync(Disk, Options, _host, Fold.Clock, cancellationToken),
-            () => true, Queues, Api.Loggers, () => 0);
+            () => true, Queues, Api.Loggers);
         await Follower.LoadAsync(default);
         _ending = new CancellationTokenSource();
         _running = Task.WhenAll(own.RunAsync(_ending.Token), Follower.RunAsync(_ending.Token));

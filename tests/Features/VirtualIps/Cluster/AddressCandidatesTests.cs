@@ -1,4 +1,5 @@
 using Fabric.Actors;
+using Fabric.Kubernetes;
 using Fabric.Lab;
 using Fabric.Messages;
 using Fabric.VirtualIps;
@@ -146,7 +147,8 @@ public sealed class AddressCandidatesTests
         var world = new NetworkWorld(time)
         {
             FollowAddresses = (w, _) =>
-                new KubernetesAddressObjects(api.Client, [], new NodeName("node-0000"), new WorkQueues(time), new CallbackLogger(w.Troubles.Add)),
+                new KubernetesAddressObjects(api.Client, new ServiceWatches(api.Client, time, new CallbackLogger(w.Troubles.Add)),
+                    [], new NodeName("node-0000"), new WorkQueues(time), new CallbackLogger(w.Troubles.Add)),
             NodeObjects = new NodeObjects(),
             IgnoresExcludeLabel = ignoresLabel,
         };

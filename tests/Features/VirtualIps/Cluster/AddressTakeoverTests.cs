@@ -1,4 +1,5 @@
 using Fabric.Actors;
+using Fabric.Kubernetes;
 using Fabric.Lab;
 using Fabric.Messages;
 using Fabric.VirtualIps;
@@ -215,7 +216,8 @@ public sealed class AddressTakeoverTests
         var world = new NetworkWorld(time)
         {
             FollowAddresses = (w, _) =>
-                new KubernetesAddressObjects(api.Client, [], new NodeName("node-0000"), new WorkQueues(time), new CallbackLogger(w.Troubles.Add)),
+                new KubernetesAddressObjects(api.Client, new ServiceWatches(api.Client, time, new CallbackLogger(w.Troubles.Add)),
+                    [], new NodeName("node-0000"), new WorkQueues(time), new CallbackLogger(w.Troubles.Add)),
         };
         for (var number = 0; number < 2; number++)
             world.Start(number);

@@ -1,4 +1,5 @@
 using Fabric.Actors;
+using Fabric.Kubernetes;
 using Fabric.Lab;
 using Fabric.Messages;
 using Fabric.VirtualIps;
@@ -207,7 +208,8 @@ public sealed class ServiceAddressTests
         var world = new NetworkWorld(time)
         {
             FollowAddresses = (w, _) =>
-                new KubernetesAddressObjects(api.Client, [], new NodeName("node-a"), new WorkQueues(time), new CallbackLogger(w.Troubles.Add)),
+                new KubernetesAddressObjects(api.Client, new ServiceWatches(api.Client, time, new CallbackLogger(w.Troubles.Add)),
+                    [], new NodeName("node-a"), new WorkQueues(time), new CallbackLogger(w.Troubles.Add)),
         };
         world.Start(0);
         world.Start(1);

@@ -2,15 +2,14 @@ using System.Collections.Immutable;
 using Fabric.Actors;
 using Fabric.Kubernetes;
 using Fabric.Messages;
-using Microsoft.Extensions.Logging;
 
 namespace Fabric.VirtualIps.Agent;
 
-/// <summary>Tracks which nodes have endpoints of each Service. A cluster has many EndpointSlices, so the watch starts only on first use.</summary>
+/// <summary>Tracks which nodes have endpoints of each Service. A cluster has many EndpointSlices, so it starts only on first use.</summary>
 /// <remarks>Not thread-safe; use it on one event loop.</remarks>
-internal sealed class EndpointNodes(IKubernetesApi api, TimeProvider time, ILogger log)
+internal sealed class EndpointNodes(SharedWatch<EndpointSliceObject> watch)
 {
-    private readonly Informer<EndpointSliceObject, Slice?> _slices = new(api, EndpointSliceObject.Resource, ObjectQuery.All, Slice.ForService, time, log);
+    private readonly SharedInformer<EndpointSliceObject, Slice> _slices = new(watch, Slice.ForService);
     private readonly AsyncSignal _firstUse = new();
     private (object Slices, ILookup<ObjectKey, Slice> ByService)? _cache;
 
@@ -35,7 +34,7 @@ internal sealed class EndpointNodes(IKubernetesApi api, TimeProvider time, ILogg
 
     public ChangeSignal Changed => _slices.Changed;
 
-    /// <summary>Whether all EndpointSlices have been read. The first call starts the watch.</summary>
+    /// <summary>Whether all EndpointSlices have been read. The first call starts reading them.</summary>
     public bool StartAndCheckSynced()
     {
         _firstUse.Set();
@@ -45,7 +44,7 @@ internal sealed class EndpointNodes(IKubernetesApi api, TimeProvider time, ILogg
     public EndpointLocations ForService(string ns, string service)
     {
         if (_cache is not { } cached || !ReferenceEquals(cached.Slices, _slices.Objects))
-            _cache = cached = (_slices.Objects, _slices.Objects.Values.OfType<Slice>().ToLookup(s => s.Service));
+            _cache = cached = (_slices.Objects, _slices.Objects.Values.ToLookup(s => s.Service));
         var byFamily = cached.ByService[new ObjectKey(ns, service)].ToLookup(s => s.IsV6);
         return new EndpointLocations(Nodes(byFamily[false]), Nodes(byFamily[true]));
     }

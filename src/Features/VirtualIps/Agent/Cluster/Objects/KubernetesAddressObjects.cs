@@ -12,14 +12,14 @@ namespace Fabric.VirtualIps.Agent;
 /// <param name="otherSources">The kinds of claims other than Services.</param>
 /// <param name="node">The source of the Events on the objects.</param>
 /// <param name="log">Receives a failure message, only once while the failure lasts.</param>
-public sealed class KubernetesAddressObjects(IKubernetesApi api, IEnumerable<IAddressClaimSource> otherSources, NodeName node, WorkQueues queues,
-    ILogger log) : IAddressObjects
+public sealed class KubernetesAddressObjects(IKubernetesApi api, ServiceWatches watches, IEnumerable<IAddressClaimSource> otherSources, NodeName node,
+    WorkQueues queues, ILogger log) : IAddressObjects
 {
     // A cluster with the manifests of an earlier release lacks this CRD.
     private readonly Informer<AddressPoolObject, AddressPoolObject> _pools =
         new(api, AddressPoolObject.Resource, ObjectQuery.All, p => p, queues.Time, log) { IsOptional = true };
 
-    private readonly ImmutableArray<IAddressClaimSource> _sources = [new ServiceClaimSource(api, queues.Time, log), .. otherSources];
+    private readonly ImmutableArray<IAddressClaimSource> _sources = [new ServiceClaimSource(watches), .. otherSources];
     private readonly ObjectWriter _writer = new(api, queues, "address-objects", "the status of address pools and Services can't be written", log);
     private (long Changes, AddressObservation? Objects)? _cache;
 

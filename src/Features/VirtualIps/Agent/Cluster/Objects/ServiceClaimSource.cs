@@ -2,15 +2,14 @@ using System.Collections.Immutable;
 using Fabric.Actors;
 using Fabric.Cluster;
 using Fabric.Kubernetes;
-using Microsoft.Extensions.Logging;
 
 namespace Fabric.VirtualIps.Agent;
 
 /// <summary>The Services that request LoadBalancer IPs.</summary>
-internal sealed class ServiceClaimSource(IKubernetesApi api, TimeProvider time, ILogger log) : IAddressClaimSource
+internal sealed class ServiceClaimSource(ServiceWatches watches) : IAddressClaimSource
 {
-    private readonly Informer<ServiceObject, Request?> _services = new(api, ServiceObject.Resource, ObjectQuery.All, Request.Of, time, log);
-    private readonly EndpointNodes _endpoints = new(api, time, log);
+    private readonly SharedInformer<ServiceObject, Request> _services = new(watches.Services, Request.Of);
+    private readonly EndpointNodes _endpoints = new(watches.Slices);
 
     public IEnumerable<ClaimObject> Objects => Requests.Select(r => r.Claim).Select(claim => new ClaimObject(claim, ServiceObject.Resource.ApiVersion,
         (status, _) => status.Addresses is { } desired && !desired.SequenceEqual(claim.StatusAddresses)
@@ -18,7 +17,7 @@ internal sealed class ServiceClaimSource(IKubernetesApi api, TimeProvider time, 
             : null,
         (client, patch, token) => client.PatchAsync(ServiceObject.Resource, claim.Ref.Namespace, claim.Ref.Name, patch, "status", token)));
 
-    private IEnumerable<Request> Requests => _services.Objects.Values.OfType<Request>();
+    private IEnumerable<Request> Requests => _services.Objects.Values;
 
     public ImmutableArray<AddressClaim>? Claims(IReadOnlyList<AddressPoolObject> pools) =>
         !_services.HasSynced || Requests.Any(r => r.Claim.IsLocal) && !_endpoints.StartAndCheckSynced() ? null :
