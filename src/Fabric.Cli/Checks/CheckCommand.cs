@@ -35,14 +35,21 @@ internal sealed class CheckCommand(CommonOptions common, Kubectl kubectl)
         Description = "How long a test pod may take to start", HelpName = "SECONDS", DefaultValueFactory = _ => 60, Recursive = true,
     };
 
+    private readonly Option<string?> _since = new("--since")
+    {
+        Description = "Evaluate the connections since this time: 1d, 02:30, 2026-05-04T03:02:01Z", HelpName = "WHEN", DefaultValueFactory = _ => "7d",
+    };
+
     public Command Create(Action<Command, string[]> examples)
     {
         var upgrade = new Command("upgrade",
             $"""
             Lets a new image replay each node's journal, and lists the flows and verdicts that it would change. Nothing is upgraded.
+            It also lists each recorded connection that the new version's policy rules would cut, with a policy that keeps it.
 
             Exit code {ExitCode.Failure}: the new version refuses the options or a journal, or would cut a connection.
-            """);
+            {ExitCode.Unreachable}: no connection is known to be cut, but flow records are missing.
+            """) { _since };
         upgrade.SetAction((parsed, cancellationToken) => RunAsync(parsed, isUpgrade: true, cancellationToken));
         var check = new Command(Name,
             $"""
@@ -64,6 +71,9 @@ internal sealed class CheckCommand(CommonOptions common, Kubectl kubectl)
     {
         if (parsed.GetValue(_timeout) is < 1 or > 900)
             throw new CommandException(ExitCode.Usage, $"--pod-timeout {parsed.GetValue(_timeout)}: give 1 to 900 seconds");
+        var since = isUpgrade ? HistoryOptions.ParseTime(parsed, _since)!.Value : default;
+        if (since > DateTimeOffset.UtcNow)
+            throw new CommandException(ExitCode.Usage, $"--since {parsed.GetValue(_since)} is in the future: write a past time, such as 7d");
         var api = new KubectlReader(kubectl);
         var installation = await ReadInstallationAsync(parsed, isUpgrade, cancellationToken);
         var nodeNames = common.GetNodeNames(parsed, _nodes);
@@ -78,18 +88,21 @@ internal sealed class CheckCommand(CommonOptions common, Kubectl kubectl)
         results.AddRange(sizing.CheckResources(installation.Resources));
         results.AddRange(await agents.RunAsync(nodes, checksOptions: !isUpgrade, cancellationToken));
         var run = new CheckRun(kubectl, installation, TimeSpan.FromSeconds(parsed.GetValue(_timeout)), cancellationToken);
-        var upgrade = new UpgradeChecks(run);
+        var connections = new ConnectionChecks(run, nodes.FirstOrDefault(node => agents.IsReady(node.Name)), since);
+        var upgrade = new UpgradeChecks(run, connections);
         // Skip the nodes' checks if a CIDR could not be detected, because the agent's options are then incomplete.
         if (!installation.Options.ContainsValue(ClusterChecks.Undetected))
         {
             foreach (var group in Groups([.. nodes.Where(node => !node.IsKubeletUnresponsive)]))
                 results.AddRange(isUpgrade ? await upgrade.RunAsync(group) : await CheckAsync(run, agents, sizing, group));
         }
+        if (isUpgrade && !connections.HasRun)
+            results.Add(ConnectionChecks.NotChecked("the new version has replayed no journal"));
         var report = new CheckReport(installation.IsInstalled, installation.Image!, [.. nodes.Select(node => node.Name)], [.. results],
-            isUpgrade ? upgrade.Changes : null);
+            isUpgrade ? upgrade.Changes : null) { Cuts = connections.Cuts };
         await ResultPrinter.WriteAsync(common, parsed, report, () => DiagnosticsJson.Default.CheckReport,
             (r, output) => CheckView.Write(r, installation.UsesHelm, parsed.GetValue(common.Verbose), output));
-        return report.Passed ? ExitCode.Ok : ExitCode.Failure;
+        return report.ToExitCode();
     }
 
     private static async Task<List<CheckResult>> CheckAsync(CheckRun run, AgentChecks agents, SizingChecks sizing, ClusterNode[] group)

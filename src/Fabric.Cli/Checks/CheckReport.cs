@@ -1,5 +1,7 @@
 using System.Collections.Immutable;
+using Fabric.CommandLine;
 using Fabric.Messages;
+using Fabric.WhatIf;
 
 namespace Fabric.Cli;
 
@@ -8,5 +10,16 @@ namespace Fabric.Cli;
 internal sealed record CheckReport(
     bool IsInstalled, string Image, ImmutableArray<string> Nodes, ImmutableArray<CheckResult> Results, IReadOnlyDictionary<string, DryRunReport>? Changes)
 {
-    public bool Passed => Results.All(result => result.Status != CheckStatus.Failed);
+    /// <summary>For <c>fabric check upgrade</c>: the recorded connections that its policy rules would cut. Null if none were evaluated.</summary>
+    public ImmutableArray<CutConnection>? Cuts { get; init; }
+
+    public bool Passed => ToExitCode() == ExitCode.Ok;
+
+    /// <summary>A run that could not check all recorded connections has not passed.</summary>
+    public int ToExitCode()
+    {
+        if (Results.Any(result => result.Status == CheckStatus.Failed))
+            return ExitCode.Failure;
+        return Results.Any(result => result is { Check: ConnectionChecks.Name, Status: CheckStatus.Warning }) ? ExitCode.Unreachable : ExitCode.Ok;
+    }
 }

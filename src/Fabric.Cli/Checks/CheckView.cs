@@ -1,5 +1,6 @@
 using Fabric.CommandLine.Output;
 using Fabric.Messages;
+using Fabric.WhatIf;
 
 namespace Fabric.Cli;
 
@@ -28,6 +29,7 @@ internal static class CheckView
             ];
             WriteList($"changes on {node}", items, isVerbose, output);
         }
+        WriteList("connections that would be cut", [.. (report.Cuts ?? []).SelectMany(LinesOf)], isVerbose: true, output);
         foreach (var check in checks)
         {
             var problems = check.Where(result => result.Status >= CheckStatus.Warning).ToList();
@@ -40,6 +42,18 @@ internal static class CheckView
             output.Write($"\nWithout Helm, options.NAME is the option NAME in the ConfigMap fabric-node.\n");
         var counts = checks.CountBy(check => check.Max(result => result.Status)).OrderBy(count => count.Key);
         output.Write($"\n{string.Join(", ", counts.Select(c => $"{c.Value} {(c.Key == CheckStatus.Warning ? "with warnings" : c.Key.ToString().ToLowerInvariant())}"))}\n");
+    }
+
+    private static IEnumerable<EscapedText> LinesOf(CutConnection cut)
+    {
+        var (network, via) = (cut.Network is { } name ? $"@{name}" : "", cut.Via is null ? "" : $" via {cut.Via}");
+        var count = $"{cut.Connections} {(cut.Connections == 1 ? "connection" : "connections")}";
+        yield return $"  {cut.Client} → {cut.Server}{network} {cut.Port}{via}: {count}, last at {Humanize.Time(cut.Last, DateTimeOffset.UtcNow)}\n";
+        foreach (var cause in cut.Causes)
+        {
+            yield return $"    {EnumNames.Of(cause.Direction)}: {cause.Reason}\n";
+            yield return $"    keep it: {cause.Policy?.GetRawText() ?? cause.Remedy}\n";
+        }
     }
 
     private static void WriteList(string heading, EscapedText[] items, bool isVerbose, TextOutput output)

@@ -4,7 +4,7 @@ using Fabric.Messages;
 namespace Fabric.Cli;
 
 /// <summary>Runs the new image's <c>fabric-node dry-run</c> on each node, with the node's files mounted read-only.</summary>
-internal sealed class UpgradeChecks(CheckRun run)
+internal sealed class UpgradeChecks(CheckRun run, ConnectionChecks connections)
 {
     private const string Replay = "journal-replay";
 
@@ -24,6 +24,9 @@ internal sealed class UpgradeChecks(CheckRun run)
                 Changes[node.Name] = report;
             results.AddRange((report is null ? [fault!] : ResultsOf(report)).Select(result => result with { Node = node.Name }));
         }
+        // Any pod of the new image can evaluate the connections of the whole cluster.
+        if (!connections.HasRun && nodes.Zip(pods).FirstOrDefault(host => Changes.ContainsKey(host.First.Name)) is ({ } replayed, var pod))
+            results.AddRange(await connections.RunAsync(pod, Changes[replayed.Name].To));
         return results;
     }
 

@@ -3,6 +3,7 @@ using Fabric.Agent.Features;
 using Fabric.Agent.Options;
 using Fabric.History;
 using Fabric.Messages;
+using Fabric.Policy;
 
 namespace Fabric.Node.Checks;
 
@@ -57,6 +58,9 @@ internal sealed class DryRun(NodeOptions options, string journal, string version
         {
             var oldResult = await simulator.SimulateAsync([before], packet, cancellationToken);
             var newResult = await simulator.SimulateAsync([after], packet, cancellationToken);
+            // Only the cluster's objects and records show whether a connection that the policies now deny is in use, and who its real ends are.
+            if (newResult.Fault is PacketOutcome.Dropped { PolicyVerdict: not null })
+                continue;
             // A drop in another table is the same verdict.
             if (oldResult.IsAnswered != newResult.IsAnswered || oldResult.IsAnswered && oldResult.ToString() != newResult.ToString())
                 verdicts.Add(new VerdictChange(packet.ToString(), oldResult.ToString(), newResult.ToString(), oldResult.IsAnswered && !newResult.IsAnswered));

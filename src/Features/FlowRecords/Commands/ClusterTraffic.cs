@@ -20,6 +20,9 @@ internal sealed record ClusterTraffic(
     /// <summary>The gaps in the history of stopped, deleted and reinstalled nodes.</summary>
     public ImmutableArray<string> Gaps { get; private init; } = [];
 
+    /// <summary>Each node's own records, before they were merged and filtered.</summary>
+    public IEnumerable<TrafficRecord> Unmerged { get; private init; } = [];
+
     /// <summary>How many nodes have answered.</summary>
     public int RespondingNodes { get; private init; }
 
@@ -30,6 +33,7 @@ internal sealed record ClusterTraffic(
     {
         Denials = [.. responses.SelectMany(a => a.Denials.Select(minute => (a.Node, minute)))],
         RespondingNodes = responses.Count,
+        Unmerged = responses.SelectMany(a => a.Records),
     };
 
     /// <summary>Queries the records that a namespace-scoped user (a team) may see, or all records if the team is null.</summary>

@@ -1,3 +1,4 @@
+using System.CommandLine;
 using Fabric.Agent.Endpoints;
 using Fabric.Agent.Features;
 using Fabric.Agent.Options;
@@ -12,6 +13,8 @@ namespace Fabric.WhatIf.Agent;
 public sealed class WhatIfAgentFeature : AgentFeature
 {
     public static IContribution[] ForAgent() => [new WhatIfAgentFeature()];
+
+    public override IEnumerable<Command> NewCommands(TimeProvider time) => [UpgradeReviewCommand.Create()];
 
     public override void AddHostServices(IServiceCollection services, NodeOptions options)
     {

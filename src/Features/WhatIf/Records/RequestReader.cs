@@ -50,7 +50,7 @@ public static class RequestReader
         return flow is { Verdict: not TrafficVerdict.Denied, Lookup: null } && !isUnaffected && query.Includes(flow);
     }
 
-    private static bool NeverSucceeded(TrafficRecord record) =>
+    internal static bool NeverSucceeded(TrafficRecord record) =>
         record.Outcomes is { Established: null, FailedToConnect: > 0 } && record.Outcomes.FailedToConnect >= record.Counts.Connections;
 
     private static TrafficFlow WithoutDetails(TrafficFlow flow) =>

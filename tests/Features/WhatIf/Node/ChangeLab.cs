@@ -98,7 +98,8 @@ internal sealed class ChangeLab(bool isV6 = false) : IClusterRecords
     /// <param name="entry">The node at which an external client enters; the server's unless given.</param>
     public ChangeLab Record(TrafficFlow flow, bool isOpen = true, string? entry = null, TrafficOutcomes outcomes = default, int attempts = 1)
     {
-        var node = flow.Source.Node ?? (entry is null ? flow.Target.Node!.Value : new NodeName(entry));
+        var isForwarded = entry is not null && flow.Source.Kind != TrafficEndKind.Pod;
+        var node = isForwarded ? new NodeName(entry!) : flow.Source.Node ?? flow.Target.Node!.Value;
         _records.Add(new TrafficRecord(Now, Now, node, 1, flow, new TrafficCounts(attempts)) { Outcomes = outcomes });
         var seen = flow.TranslatedSource is { } gateway ? new TrafficEnd(gateway, TrafficEndKind.Node, node) : flow.Source;
         var copy = new TrafficFlow(seen, flow.Target with { Domain = null, OtherDomains = null }, flow.Protocol, flow.Port) { Network = flow.Network };
@@ -144,6 +145,22 @@ internal sealed class ChangeLab(bool isV6 = false) : IClusterRecords
         var change = ManifestComparison.Compare(Shop, new Manifests(Shop, validates: true).Add("new.yaml", manifests).Build(), null, [], []);
         using var evaluator = new ChangeEvaluator(new SimulatedKubernetesApi(Api), this, new NodeName(NodeA), _time);
         return await evaluator.TestPoliciesAsync(change, [.. deleted], null, default);
+    }
+
+    /// <summary>Evaluates the records as those of the last release, with the input and the result in JSON.</summary>
+    public async Task<UpgradeResult> ReviewUpgradeAsync()
+    {
+        IClusterRecords cluster = this;
+        var since = Now - ProposedChange.DefaultPeriod;
+        var members = (await cluster.ReadLayoutAsync()).Nodes
+            .Select(node => new MemberEntry(new NodeName(node.Name), "", 1, "up", "", since, "0.1.0", node.Addresses, node.PodCidrs, false, false, false));
+        var nodes = (await cluster.ReadAsync(new RequestQuery(since, null, IsByWorkload: true, Limit: 0), default)).Nodes;
+        var traffic = ClusterTraffic.Of([new TrafficResult(new NodeName(NodeA), [.. _records], 0, [], [])], [], TrafficFilter.All);
+        var input = new UpgradeInput(Now, since, await ClusterSnapshot.ReadAsync(new SimulatedKubernetesApi(Api), default), [.. members],
+            [Cidr.Parse("10.96.0.0/16"), Cidr.Parse("fd00:96::/112")], nodes, UpgradeInput.PassedRecordsOf(traffic), []);
+        var sent = JsonSerializer.Deserialize(JsonSerializer.Serialize(input, UpgradeJson.Default.UpgradeInput), UpgradeJson.Default.UpgradeInput)!;
+        var result = JsonSerializer.Serialize(new UpgradeReview(sent).Run(), UpgradeJson.Default.UpgradeResult);
+        return JsonSerializer.Deserialize(result, UpgradeJson.Default.UpgradeResult)!;
     }
 
     Task<ClusterLayout> IClusterRecords.ReadLayoutAsync()

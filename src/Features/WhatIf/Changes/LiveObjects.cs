@@ -3,12 +3,12 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using Fabric.Kubernetes;
 using Fabric.Messages;
-using Fabric.Policy.Agent;
+using Fabric.Policy;
 
-namespace Fabric.WhatIf.Agent;
+namespace Fabric.WhatIf;
 
 /// <summary>The cluster's objects of the evaluated kinds, pruned as manifests are. Pods are read separately, because they are many.</summary>
-internal sealed class LiveObjects
+public sealed class LiveObjects
 {
     public const int PageSize = 500;
 
@@ -17,7 +17,7 @@ internal sealed class LiveObjects
     /// <summary>The endpoints of a Service with a selector are derived from the pods.</summary>
     private static readonly ObjectQuery s_manualSlices = new(LabelSelector: "endpointslice.kubernetes.io/managed-by!=endpointslice-controller.k8s.io");
 
-    private LiveObjects()
+    internal LiveObjects()
     {
     }
 

@@ -3,7 +3,7 @@ using System.Text.Json.Serialization;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 
-namespace Fabric.Policy.Agent;
+namespace Fabric.Policy;
 
 /// <summary>A NetworkAttachmentDefinition (k8s.cni.cncf.io/v1), which Multus uses to attach pods to secondary networks. Read-only.</summary>
 public sealed record AttachmentObject(ObjectMeta Metadata, AttachmentSpec? Spec = null) : IApiObject
