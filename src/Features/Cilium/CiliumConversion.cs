@@ -14,7 +14,6 @@ internal static class CiliumConversion
         AddressConverter.Convert,
         PolicyConversion.Convert,
         NetworkPolicyReview.Convert,
-        MasqueradedClients.Report,
     ];
 
     /// <param name="output">It may have notes from reading the input.</param>

@@ -59,8 +59,6 @@ internal sealed partial class ExternalPeers(RuleContext context)
             context.Unsupported(field, $"A domain {problem}.", "List the domains, or allow all external addresses with outside: {}.");
             return [];
         }
-        context.Output.Note(NoteKind.Information, null, null,
-            "A domain name also allows the pods, nodes and LoadBalancer IPs of this cluster to which it resolves. Cilium needed a further rule for those.");
         return [new JsonObject { ["domain"] = FluxVariables.AreIn(pattern) ? pattern : normalized }];
     }
 

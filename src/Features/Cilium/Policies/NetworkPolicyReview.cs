@@ -14,7 +14,7 @@ internal sealed class NetworkPolicyReview(SourceObject policy, ClusterRanges clu
 
     private const string UpdateSource = "Put the rewritten policy where the original comes from, or the next release undoes it.";
 
-    private bool _isRewritten, _needsIdentities, _needsOutside;
+    private bool _isRewritten, _needsIdentities;
 
     public static void Convert(CiliumInput input, ConversionOutput output)
     {
@@ -46,7 +46,7 @@ internal sealed class NetworkPolicyReview(SourceObject policy, ClusterRanges clu
                     metadata[field] = new JsonObject(entries.Select(entry => KeyValuePair.Create(entry.Key, (JsonNode?)entry.Value)));
             }
         }
-        if (_needsIdentities || _needsOutside)
+        if (_needsIdentities)
             AddTrafficPolicy(subject);
     }
 
@@ -105,7 +105,6 @@ internal sealed class NetworkPolicyReview(SourceObject policy, ClusterRanges clu
             return Copy(peer);
         }
         _isRewritten = true;
-        _needsOutside |= cidr.PrefixLength == 0 && excepted.Length == 0 && field.StartsWith("spec.ingress", StringComparison.Ordinal);
         output.Note(NoteKind.ChangedMeaning, policy, field, $"{Reason} The rewritten policy excepts the pod CIDRs and today's nodes.",
             $"{UpdateSource} A TrafficPolicy with outside also excepts future nodes.");
         string[] except = [.. block.ItemsAt("except").Select(text => $"{text}"), .. inside.Select(range => $"{range}")];
@@ -123,9 +122,8 @@ internal sealed class NetworkPolicyReview(SourceObject policy, ClusterRanges clu
         foreach (var direction in subject.Loss is null ? isolated : [])
             spec[direction.Rules] = converted[direction.Rules]?.DeepClone();
         output.Add(policy, TrafficPolicy, spec);
-        var reason = _needsIdentities ? "It selects by a label that only Cilium's identities have. A TrafficPolicy has that meaning."
-            : "Its exceptions also cover the outside clients that a node masquerades. A TrafficPolicy admits them.";
-        output.Note(NoteKind.ChangedMeaning, policy, null, reason, "Delete the NetworkPolicy after the move.");
+        output.Note(NoteKind.ChangedMeaning, policy, null, "It selects by a label that only Cilium's identities have. A TrafficPolicy has that meaning.",
+            "Delete the NetworkPolicy after the move.");
 
         JsonObject? PeerOf(JsonElement peer, string field)
         {

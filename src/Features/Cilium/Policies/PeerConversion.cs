@@ -46,11 +46,14 @@ internal sealed class PeerConversion(RuleContext context)
         return selection.Loss is null || context.IsDeny ? [selection.ToJson(context.Policy.Namespace)] : [];
     }
 
+    private static JsonObject NodeSelectorOf(JsonElement selector) =>
+        new() { ["nodeSelector"] = Requirement.Write(Requirement.Read(selector).Select(label => label with { Key = label.Split().Key })) };
+
     private JsonObject[]? Convert(string list, JsonElement item, string field) => list[context.Direction.Peers.Length..] switch
     {
         "Endpoints" => Endpoints(Requirement.Read(item), field),
         "Entities" => Entity($"{item}", field),
-        "Nodes" => [new JsonObject { ["nodeSelector"] = Requirement.Write(Requirement.Read(item).Select(label => label with { Key = label.Split().Key })) }],
+        "Nodes" => new NodePeers(context).OtherNodes(NodeSelectorOf(item), field),
         "CIDR" or "CIDRSet" => new ExternalPeers(context).Blocks(item, field),
         "FQDNs" => new ExternalPeers(context).Domain(item, field),
         "Services" when !context.IsDeny => Services(item, field),
@@ -81,8 +84,6 @@ internal sealed class PeerConversion(RuleContext context)
             context.Note(NoteKind.LeftOut, field, "The entity ingress is Cilium's own Ingress and Gateway proxy, which Fabric lacks.",
                 "Name the controller that replaces it with --ingress-pods NAMESPACE/KEY=VALUE.");
         }
-        if (context.IsDeny && entity is "host")
-            context.Note(NoteKind.LeftOut, field, "Fabric always lets a pod and its own node reach each other.", "Use the node's firewall.");
         return entity switch
         {
             "all" => null,
@@ -90,9 +91,10 @@ internal sealed class PeerConversion(RuleContext context)
             "world-ipv4" => [Block("outside", "0.0.0.0/0")],
             "world-ipv6" => [Block("outside", "::/0")],
             "cluster" or "cluster-mesh" => [Peer("namespaceSelector"), Peer("nodeSelector"), Peer("apiServer")],
-            "remote-node" => [Peer("nodeSelector")],
+            NodePeers.Host => new NodePeers(context).OwnNode(field),
+            NodePeers.RemoteNode => new NodePeers(context).OtherNodes(Peer("nodeSelector"), field),
             "kube-apiserver" => [Peer("apiServer")],
-            // The own node needs no rule, and the others are states or endpoints that only Cilium has.
+            // The others are states or endpoints that only Cilium has.
             _ => [],
         };
     }

@@ -45,6 +45,8 @@ internal sealed class PolicyConversion(SourceObject policy, CiliumInput input, C
         if (!context.IsDeny && (unknown is not null || needsAuthentication))
             return null;
         var (peers, ports) = (new PeerConversion(context).Convert(), PortConversion.Convert(context));
+        if (context.IsDeny && direction == Direction.Ingress && (peers is null || peers.Any(peer => peer.ContainsKey("nodeSelector"))))
+            context.Output.Note(NoteKind.Information, null, null, "No Deny rule keeps a node from its own pods, because of the kubelet's probes.");
         return peers is [] || ports is [] ? null : RuleOf(context, peers, ports);
     }
 
@@ -160,6 +162,9 @@ internal sealed class PolicyConversion(SourceObject policy, CiliumInput input, C
         from list in new[] { direction.DenyRules, direction.Rules }
         from entry in spec.ItemsAt(list).Index()
         let context = new RuleContext(policy, entry.Item, $"{path}.{list}[{entry.Index}]", direction, list == direction.DenyRules, input, output)
+        {
+            Siblings = spec.ItemsAt(list),
+        }
         from rule in new[] { ConvertRequirements(context), context.IsDeny || subject.Loss is null ? ConvertRule(context) : null }
         where rule is not null
         select rule;

@@ -19,7 +19,6 @@ internal static class PolicySettings
         }
         if (!hasPolicies)
             return;
-        output.Note(NoteKind.Information, null, null, "A pod and its own node can always reach each other, which Cilium's policies could deny.");
         if (input[SourceKinds.NetworkPolicy].Count > 0 && !(IsEnforced(config) && config.IsOn("enable-k8s-networkpolicy", true)))
         {
             output.Note(NoteKind.ChangedMeaning, config.Source, null, "Cilium does not enforce the NetworkPolicies here, and Fabric will.",

@@ -7,6 +7,9 @@ namespace Fabric.Cilium;
 internal sealed record RuleContext(
     SourceObject Policy, JsonElement Rule, string Path, Direction Direction, bool IsDeny, CiliumInput Input, ConversionOutput Output)
 {
+    /// <summary>The rules of its list, including itself.</summary>
+    public IReadOnlyList<JsonElement> Siblings { get; init; } = [];
+
     public bool IsClusterwide => Policy.Kind == SourceKinds.ClusterwidePolicy;
 
     public void Note(NoteKind kind, string field, string reason, string? remedy = null) => Output.Note(kind, Policy, $"{Path}.{field}", reason, remedy);

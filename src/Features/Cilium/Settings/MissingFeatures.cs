@@ -7,9 +7,8 @@ internal static class MissingFeatures
 {
     private sealed record Feature(string Reason, string? Remedy = null, NoteKind Kind = NoteKind.MissingFeature);
 
-    private static readonly Feature s_dsr =
-        new("Direct server return (DSR). Replies go back through the node that got the request, which hides the client's address.",
-        "Set externalTrafficPolicy: Local on Services that need the client's address.");
+    private static readonly Feature s_dsr = new("Fabric has no direct server return (DSR), so replies go back through the node that got the request. "
+        + "Pods still see the client's address, and hostNetwork pods do with externalTrafficPolicy: Local.", Kind: NoteKind.Information);
 
     private static readonly Feature s_maglev = new("Maglev. Fabric chooses a random endpoint, so a connection breaks if the router moves it to another node.",
         "Use resilient hashing on the router.");

@@ -120,7 +120,7 @@ internal sealed class ValuesConverter(CiliumInput input, ConversionOutput output
     private void ConvertServices()
     {
         if (_config["kube-proxy-replacement"] is "partial" or "probe")
-            Note(NoteKind.Action, "kube-proxy-replacement", "The values leave Services to kube-proxy.",
+            Note(NoteKind.Action, "kube-proxy-replacement", "With these values, nodes and external clients need kube-proxy.",
                 "If the cluster has none, set options.services to all.");
         if (_config["kube-proxy-replacement"] != "strict" && !_config.IsOn("kube-proxy-replacement"))
             return;

@@ -34,8 +34,9 @@ internal sealed class CiliumChecks(CheckedCluster cluster, CiliumInstallation ci
         }
         // The older values are those of Cilium before 1.16.
         return Setting("kube-proxy-replacement") is "true" or "strict" or "probe" && !cluster.DaemonSets.Contains("kube-proxy")
-            ? CheckResult.Fail(Name, "Cilium replaces kube-proxy, so nothing would serve Services after it", $"set options.services=all, and {Address}")
-            : CheckResult.Pass(Name, "kube-proxy serves Services");
+            ? CheckResult.Fail(Name, "Cilium replaces kube-proxy, so nothing would serve Services to nodes and external clients after it",
+                $"set options.services=all, and {Address}")
+            : CheckResult.Pass(Name, "Fabric serves Services to pods, and kube-proxy to other clients");
     }
 
     private IEnumerable<CheckResult> CheckPodCidrs()

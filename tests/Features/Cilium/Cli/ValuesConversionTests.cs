@@ -25,7 +25,7 @@ public sealed class ValuesConversionTests
         "Action  kube-proxy-replacement")]
     [InlineData($"{Kubernetes}, kubeProxyReplacement: '${{REPLACE}}'", "pod-cidr-source:kubernetes}", "LeftOut  kube-proxy-replacement")]
     [InlineData($"{Kubernetes}, loadBalancer: {{mode: dsr}}, extraConfig: {{bpf-lb-algorithm: maglev}}, extraArgs: [--enable-host-firewall]",
-        "pod-cidr-source:kubernetes}", "MissingFeature  bpf-lb-mode; MissingFeature  bpf-lb-algorithm; MissingFeature  enable-host-firewall")]
+        "pod-cidr-source:kubernetes}", "MissingFeature  bpf-lb-algorithm; MissingFeature  enable-host-firewall")]
     public void Ciliums_values_become_Fabrics(string values, string options, string notes)
     {
         var output = new ConversionOutput();

@@ -25,7 +25,9 @@ public sealed class CiliumVerdictTests
 
     /// <summary>The cases in which Fabric allows less. Each has a note that says so.</summary>
     private static readonly string[] s_narrower =
-        ["NetworkPolicy: subject by a label that identities omit", "toServices of a missing Service, with ports"];
+    [
+        "NetworkPolicy: subject by a label that identities omit", "toServices of a missing Service, with ports", "to host", "to remote-node", "deny to host",
+    ];
 
     /// <summary>The measurements are of IPv4. These replacements state the same cases in IPv6.</summary>
     private static readonly (string V4, string V6)[] s_toV6 =
@@ -65,7 +67,8 @@ public sealed class CiliumVerdictTests
             from source in TextsOf(row, "source")
             from target in TextsOf(row, "destination")
             from port in TextsOf(row, "ports")
-            where source != "own-node" && target != "own-node"
+            // A node's connections to its own pods are exempt from policies.
+            where source != "own-node"
             let isAllowed = cluster.Allows(AddressOf(source, isSource: true), AddressOf(target, isSource: false), PortOf(target, port))
             where isAllowed != (row.TextAt("verdict") == "allow")
             select (IsWider: isAllowed, Text: $"{source} → {target} {port}")).ToArray();
@@ -92,6 +95,7 @@ public sealed class CiliumVerdictTests
     {
         // A node's packets come from the second address of its pod CIDR.
         "other-node" => isSource ? "10.0.2.2" : "172.31.78.2",
+        "own-node" => "172.31.78.1",
         "lan-host" => "172.31.78.200",
         "api-server" => "172.31.78.254",
         "far-host" or "svc/outside" => "198.51.100.2",

@@ -20,7 +20,6 @@ internal sealed class ConvertedPolicies
         _input = new CiliumInput(objects, config, isCluster);
         PolicyConversion.Convert(_input, Output);
         NetworkPolicyReview.Convert(_input, Output);
-        MasqueradedClients.Report(_input, Output);
     }
 
     public ConversionOutput Output { get; } = new();

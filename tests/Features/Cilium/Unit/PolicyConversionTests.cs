@@ -13,7 +13,9 @@ public sealed class PolicyConversionTests
     [Theory]
     [InlineData("ingress: [{fromEndpoints: [{matchLabels: {k8s:app: web, io.kubernetes.pod.namespace: shop}}], toPorts: [{ports: [{port: '80', protocol: TCP}]}]}]",
         "NetworkPolicy", "policyTypes: [Ingress], ingress: [{from: [{podSelector: {matchLabels: {app: web}}}], ports: [{protocol: TCP, port: 80}]}]")]
-    [InlineData("egress: [{toEntities: [kube-apiserver, host]}]", "TrafficPolicy", "egress: [{to: [{apiServer: {}}]}]")]
+    [InlineData("egress: [{toEntities: [kube-apiserver, host, remote-node]}]", "TrafficPolicy", "egress: [{to: [{apiServer: {}}, {nodeSelector: {}}]}]")]
+    [InlineData("egress: [{toEntities: [host]}, {toEntities: [remote-node]}]", "TrafficPolicy", "egress: [{to: [{nodeSelector: {}}]}]")]
+    [InlineData("ingress: [{fromEntities: [host, world]}]", "TrafficPolicy", "ingress: [{from: [{outside: {}}]}]")]
     [InlineData("egress: [{toEntities: [all]}], enableDefaultDeny: {egress: false}", "TrafficPolicy", "isolate: [], egress: [{}]")]
     [InlineData("egress: [{toFQDNs: [{matchName: A.example.org.}, {matchPattern: '*.example.org'}, {matchPattern: '**.s3-*.example.org'}]}]",
         "TrafficPolicy", "egress: [{to: [{domain: a.example.org}, {domain: '?*.example.org'}, {domain: '*.s3-*.example.org'}]}]")]
@@ -40,6 +42,8 @@ public sealed class PolicyConversionTests
     [InlineData("toPorts: [{ports: [{protocol: VRRP}]}]", "toPorts[0]")]
     [InlineData($"{Dns}, authentication: {{mode: required}}", "authentication")]
     [InlineData($"{Dns}, toPort: [{{ports: [{{port: '53'}}]}}]", "toPort")]
+    [InlineData("toEntities: [host]", "toEntities[0]")]
+    [InlineData("toEntities: [remote-node]", "toEntities[0]")]
     [InlineData("toEntities: [ingress]", "toEntities[0]")]
     [InlineData("toFQDNs: [{matchPattern: '*'}]", "toFQDNs[0]")]
     [InlineData("toGroups: [{aws: {}}]", "toGroups[0]")]
@@ -56,6 +60,7 @@ public sealed class PolicyConversionTests
 
     [Theory]
     [InlineData("toGroups: [{aws: {}}]", "{action: Deny}")]
+    [InlineData("toEntities: [host]", "{action: Deny, to: [{nodeSelector: {}}]}")]
     [InlineData("toCIDRSet: [{cidrGroupRef: missing}]", "{action: Deny, to: [{outside: {cidr: 0.0.0.0/0}}, {outside: {cidr: '::/0'}}]}")]
     [InlineData("toEntities: [world], toPorts: [{ports: [{protocol: GRE}]}]", "{action: Deny, to: [{outside: {}}]}")]
     public void A_deny_rule_that_Fabric_cannot_express_denies_more(string rule, string expected)
@@ -107,36 +112,12 @@ public sealed class PolicyConversionTests
         Assert.Equal(isNamed ? ["ChangedMeaning spec.egress[0].to[0]"] : [], conversion.Losses);
     }
 
-    [Theory]
-    [InlineData("ingress: [{fromEntities: [world]}]", "type: NodePort", true)]
-    [InlineData("ingress: [{fromCIDR: [192.0.2.0/24]}]", "type: LoadBalancer, selector: {app: web}", true)]
-    [InlineData("ingressDeny: [{fromCIDR: [192.0.2.0/24]}]", "type: LoadBalancer", true)]
-    [InlineData("ingress: [{fromEntities: [world]}]", "type: LoadBalancer, externalTrafficPolicy: Local", false)]
-    [InlineData("ingress: [{fromEntities: [world]}]", "type: NodePort, selector: {app: db}", false)]
-    [InlineData("ingress: [{fromEntities: [world]}]", "type: ClusterIP", false)]
-    [InlineData("egress: [{toEntities: [world]}]", "type: NodePort", false)]
-    public void A_rule_for_outside_clients_is_named_if_a_Service_masquerades_them(string rules, string service, bool isNamed)
+    [Fact]
+    public void The_own_node_and_the_others_make_all_nodes_only_at_the_same_ports()
     {
-        var policy = Policy(rules).Replace("endpointSelector: {}", "endpointSelector: {matchLabels: {app: web}}", StringComparison.Ordinal);
+        var conversion = Convert("egress: [{toEntities: [host]}, {toEntities: [remote-node], toPorts: [{ports: [{port: '9100', protocol: TCP}]}]}]");
 
-        var conversion = new ConvertedPolicies($"{policy}\n---\n{{kind: Service, metadata: {{name: web, namespace: shop}}, spec: {{{service}}}}}");
-
-        Assert.Equal(isNamed ? ["ChangedMeaning with Service shop/web"] : [], conversion.Losses);
-    }
-
-    [Theory]
-    [InlineData("ingress: [{from: [{ipBlock: {cidr: 0.0.0.0/0}}]}]", true)]
-    [InlineData("egress: [{to: [{ipBlock: {cidr: 0.0.0.0/0}}]}]", false)]
-    public void Excepting_the_cluster_from_an_ipBlock_does_not_cut_off_masqueraded_clients(string rules, bool needsOutside)
-    {
-        var conversion = new ConvertedPolicies($$"""
-            {kind: NetworkPolicy, metadata: {name: p, namespace: shop}, spec: {podSelector: {}, {{rules}} } }
-            ---
-            {kind: Node, metadata: {name: a}, spec: {podCIDRs: [10.244.0.0/24]} }
-            """, "ipam=kubernetes");
-
-        var added = conversion.Output.Objects.Where(converted => converted.Kind == "TrafficPolicy").Select(converted => converted.Json["spec"]!.ToJsonString());
-        Assert.Equal(needsOutside ? [Json("{podSelector: {}, isolate: [Ingress], ingress: [{from: [{outside: {cidr: 0.0.0.0/0}}]}]}")] : [], added);
+        Assert.Contains("LeftOut spec.egress[0].toEntities[0]", conversion.Losses);
     }
 
     [Fact]
@@ -156,7 +137,7 @@ public sealed class PolicyConversionTests
             var nodes = Descendants(json["spec"]!).ToArray();
             nodes[random.Next(nodes.Length)].ReplaceWith(JsonElement.Parse(values[random.Next(values.Length)]));
 
-            Assert.NotEmpty(new ConvertedPolicies(json.ToJsonString()).Output.Notes);
+            Assert.Null(Record.Exception(() => new ConvertedPolicies(json.ToJsonString())));
         }
 
         static IEnumerable<JsonNode> Descendants(JsonNode node) =>
