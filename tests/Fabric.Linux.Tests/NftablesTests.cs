@@ -128,7 +128,7 @@ public sealed class NftablesTests(ITestOutputHelper output)
         Assert.Contains("meta l4proto gre drop", nft.Run("list ruleset"), StringComparison.Ordinal);
     }
 
-    /// <summary>Every packet of kube-proxy's Services passes these chains, and comparing a device's name costs more than the rest of a rule.</summary>
+    /// <summary>Every forwarded packet passes these chains, and comparing a device's name costs more than the rest of a rule.</summary>
     [SkippableTheory]
     [InlineData(4789)]
     [InlineData(null)]
@@ -138,11 +138,10 @@ public sealed class NftablesTests(ITestOutputHelper output)
         using var scratch = new ScratchNamespace();
         using var nft = NftContext.OpenIn(scratch.Handle);
 
-        nft.Run(NodeRuleset.Render(Ruleset with { OverlayUdpPort = overlayPort, KernelDatapath = new NodeKernelDatapath(0xfab20001) }));
+        nft.Run(NodeRuleset.Render(Ruleset with { OverlayUdpPort = overlayPort, HasKernelDatapath = true }));
 
-        Assert.All(((string[])["overlay_prerouting", "replies_prerouting", "forward"]).SelectMany(RulesOf),
-            rule => Assert.Matches("^(udp dport|meta l4proto) ", rule));
-        Assert.Equal("meta l4proto != udp accept", RulesOf("replies_postrouting").First());
+        Assert.All(((string[])["overlay_prerouting", "overlay_postrouting", "forward"]).SelectMany(RulesOf),
+            rule => Assert.Matches("^(udp [ds]port|meta l4proto) ", rule));
 
         // Without the lines of the table, the chain and its hook.
         IEnumerable<string> RulesOf(string chain) =>

@@ -174,7 +174,7 @@ public sealed class GatewayDevice(RouteNetlink host, Sysctl sysctl, HostConnecti
             HostIdentityV6 = request.PodCidrs.Where(c => c.IsV6).Select(c => c.At(2).ToIPAddress()).FirstOrDefault(),
             OverlayUdpPort = request.Overlay == OverlayKind.Gre ? null : request.OverlayPort,
             Vteps = [.. request.Vteps.Select(v => v.ToIPAddress())],
-            KernelDatapath = isUserspace ? null : new NodeKernelDatapath(ConntrackLayout.HostReplyMark),
+            HasKernelDatapath = !isUserspace,
             PortMappings = [.. request.HostPorts.Select(MappingOf)],
             ServiceCidrs = [.. request.ServiceCidrs.Select(ToNetwork)],
             OthersNetworks = [.. plan.ForeignSubnets.Select(ToNetwork)],

@@ -16,9 +16,6 @@ public static class ConntrackLayout
     /// </summary>
     public static Subfield FromGateway { get; } = OxmField.CtMark[0, 0];
 
-    /// <summary>The packet mark that the host sets on UDP replies of connections from the bridge. It overlaps none of kube-proxy's bits.</summary>
-    public const uint HostReplyMark = 0xFAB2_0001;
-
     /// <summary>ct_label[0..31]: the ingress rule that accepted the connection's first packet; 0 if no rule was needed.</summary>
     public static Subfield IngressRule { get; } = OxmField.CtLabel[0, 31];
 

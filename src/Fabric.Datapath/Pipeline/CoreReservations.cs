@@ -19,7 +19,6 @@ public static class CoreReservations
         .Bits(RegisterLayout.Source, RegisterLayout.FromNode, RegisterLayout.Translated, RegisterLayout.OutPort, RegisterLayout.Network,
             RegisterLayout.Zone, RegisterLayout.Scratch, RegisterLayout.IngressRule, RegisterLayout.EgressRule, RegisterLayout.SelectGroup)
         .Bits(ConntrackLayout.FromGateway, ConntrackLayout.IngressRule, ConntrackLayout.EgressRule)
-        .Numbers(NumberKind.PacketMark, ConntrackLayout.HostReplyMark)
         .PacketMarkBits(KubeProxyBits)
         .Range(NumberKind.Meter, 1, LastPortMeter)
         // The host or a network may have any zone, except the two for Services between these ranges: ServiceZone and MasqueradeZone.

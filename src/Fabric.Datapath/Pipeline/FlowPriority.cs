@@ -96,11 +96,6 @@ public static class FlowPriority
         public const ushort External = 50;
     }
 
-    public static class IngressAdmin
-    {
-        public const ushort HostReply = 65_100;
-    }
-
     public static class Commit
     {
         public const ushort FromGateway = 200;
@@ -129,7 +124,6 @@ public static class FlowPriority
         .Priorities(PipelineTable.Forward, Forward.ReplyToGateway, Forward.TransitNextHop, Forward.UplinkFromExternal, Forward.LocalAddress, Forward.Routed,
             Forward.FromTunnel, Forward.UplinkNotLocal, Forward.UplinkExternalInBlock, Forward.Peer, Forward.UplinkUnusedAddress, Forward.ToUplink,
             Forward.UnknownInCluster, Forward.External)
-        .Priorities(PipelineTable.IngressAdmin, IngressAdmin.HostReply)
         .Priorities(PipelineTable.Commit, Commit.FromGateway, Commit.TupleReused, Commit.New)
         .Priorities(PipelineTable.Output, Output.UplinkTagged);
 }

@@ -29,12 +29,6 @@ public static class GatewayFlows
         }
 
         AddForward(flows, cookie, network, gateway);
-        // kube-proxy deletes a Service's UDP conntrack entries whose reply source is not an endpoint, in all zones. That includes the bridge's entry
-        // for a pod's request, so the reply looks like a new connection. The host marks such replies. They skip the ingress policies and the commit,
-        // which would record the Service as the client.
-        flows.Add(Flow(cookie, PipelineTable.IngressAdmin, FlowPriority.IngressAdmin.HostReply,
-            Match.Any.PktMark(ConntrackLayout.HostReplyMark).FromSource(PacketSource.Gateway).CtState(CtStates.New | CtStates.Trk),
-            Goto(PipelineTable.Output)));
         return flows.ToImmutable();
     }
 

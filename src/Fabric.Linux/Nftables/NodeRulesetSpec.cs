@@ -32,8 +32,8 @@ public sealed record NodeRulesetSpec
     /// <summary>The tunnel endpoints of every node, of both families.</summary>
     public IReadOnlyList<IPAddress> Vteps { get; init; } = [];
 
-    /// <summary>The settings for the kernel datapath; null if the bridge is on the userspace datapath.</summary>
-    public NodeKernelDatapath? KernelDatapath { get; init; }
+    /// <summary>Whether the bridge is on the kernel datapath.</summary>
+    public bool HasKernelDatapath { get; init; }
 
     /// <summary>The host ports that are forwarded to pods.</summary>
     public IReadOnlyList<NodePortMapping> PortMappings { get; init; } = [];

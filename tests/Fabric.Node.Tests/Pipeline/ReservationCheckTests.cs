@@ -70,7 +70,7 @@ public sealed class ReservationCheckTests
         AssertRefused(_new.CookieKinds((FlowKind)kind), $"cookie kind {kind} (New) collides with cookie kind {kind} ({owner})");
 
     [Theory]
-    [InlineData(0xfab2_0001, "0xfab20001 (core)")]
+    [InlineData(0xfab4_0001, "0xfab40001 (Encryption)")]
     [InlineData(0xfab1_0fff, "0xfab10000..0xfab10fff (Egress)")]
     [InlineData(0xfab9_4000, "bit 14 (core)")]
     [InlineData(0xfac0_0001, "bit 22 (VirtualIps)")]

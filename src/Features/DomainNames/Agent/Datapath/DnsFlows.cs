@@ -54,7 +54,7 @@ internal static class DnsFlows
         Match[] answers =
         [
             replies.CtNwProto(PortRange.Udp).CtTpDst(DnsLayout.DnsPort), replies.CtNwProto(PortRange.Tcp).CtTpDst(DnsLayout.DnsPort),
-            .. LaterFragments(network, replies.CtNwProto(PortRange.Udp)), .. HostReplies(network, toPod),
+            .. LaterFragments(network, replies.CtNwProto(PortRange.Udp)),
         ];
         var readLease = FlowAction.Resubmit((byte)DnsLayout.LeaseTable);
         foreach (var match in answers)
@@ -90,13 +90,6 @@ internal static class DnsFlows
     /// </summary>
     private static Match[] HeldPackets(WatchedPod pod, Match leased) =>
         pod.HoldsAnswers ? [leased] : [leased.Tcp().TcpFlags(TcpSegment.Syn, TcpSegment.Syn), leased.Tcp6().TcpFlags(TcpSegment.Syn, TcpSegment.Syn)];
-
-    /// <summary>Answers whose conntrack entry kube-proxy has deleted. The host still knows the query, and marks the reply.</summary>
-    private static IEnumerable<Match> HostReplies(NetworkParameters network, Match toPod) => network.IsUserspace ? [] :
-    [
-        toPod.PktMark(ConntrackLayout.HostReplyMark).FromSource(PacketSource.Gateway).CtState(CtStates.New | CtStates.Trk, CtStates.Rpl)
-            .CtNwProto(PortRange.Udp).CtTpSrc(DnsLayout.DnsPort),
-    ];
 
     /// <summary>Matches non-first fragments on the userspace datapath. They have no port, so only their source shows that they are DNS.</summary>
     private static IEnumerable<Match> LaterFragments(NetworkParameters network, Match match) =>

@@ -27,13 +27,7 @@ internal static class LookupCopyFlows
 
         var cookie = new Cookie(DomainNamesFeature.FlowKind, network.OwnerId);
         foreach (var udp in (Match[])[Match.Any.Udp(), Match.Any.Udp6()])
-        {
-            var answers = udp.TpSrc(DnsLayout.DnsPort).InNetwork(network);
-            yield return Answer(answers.CtState(CtStates.Trk | CtStates.Rpl, CtStates.Rel));
-            // kube-proxy has deleted the bridge's entry for the query, and the host has marked the reply.
-            if (!network.IsUserspace)
-                yield return Answer(answers.PktMark(ConntrackLayout.HostReplyMark).FromSource(PacketSource.Gateway));
-        }
+            yield return Answer(udp.TpSrc(DnsLayout.DnsPort).InNetwork(network).CtState(CtStates.Trk | CtStates.Rpl, CtStates.Rel));
 
         var output = FlowAction.Output(RegisterLayout.OutPort);
         foreach (var port in (uint[])[network.TunnelPort.Value, gateway.Port.Value])
