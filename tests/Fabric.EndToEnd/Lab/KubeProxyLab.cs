@@ -3,7 +3,7 @@ using Fabric.Lab;
 namespace Fabric.EndToEnd;
 
 /// <summary>Two nodes on which a test can run the real kube-proxy.</summary>
-public sealed class KubeProxyLab() : OutsideServerLab("vxlan")
+public class KubeProxyLab() : OutsideServerLab("vxlan", "10.96.0.0/12,fd00:10:96::/112")
 {
     internal static string Program => Path.Combine(LabKubernetes.Assets, "kube-proxy");
 

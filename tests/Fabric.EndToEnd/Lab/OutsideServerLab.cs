@@ -11,8 +11,8 @@ public abstract class OutsideServerLab : KubernetesLab
 
     private IDisposable? _outside;
 
-    protected OutsideServerLab(string overlay)
-        : base(2, isStore: false, ("cluster-cidr", "10.244.0.0/16,fd00:10:244::/48"), ("service-cidr", "10.96.0.0/12"), ("overlay", overlay)) =>
+    protected OutsideServerLab(string overlay, string serviceCidrs = "10.96.0.0/12")
+        : base(2, isStore: false, ("cluster-cidr", "10.244.0.0/16,fd00:10:244::/48"), ("service-cidr", serviceCidrs), ("overlay", overlay)) =>
         HasIpv6Underlay = true;
 
     /// <summary>A pod as scheduler, kubelet and runtime make it together.</summary>

@@ -17,7 +17,7 @@ public sealed class ReservationCoverageTests
     private static readonly string[] s_views =
     [
         "RegisterLayout.SourceAndNode", "RegisterLayout.SourceHighBits", "EgressLayout.CtReplyPath",
-        "ServiceLayout.HasAffinity", "ServiceLayout.CtFromGatewayAndToService", "ServiceLayout.CtToServiceAndMasqueraded",
+        "ServiceLayout.HasAffinity", "ServiceLayout.CtFromGatewayAndToService", "ServiceLayout.CtToServiceAndMasqueraded", "ServiceLayout.CtReplyPath",
         "ServiceLayout.AffinitySeed", "ServiceLayout.IsCurrentSeed",
     ];
 

@@ -33,7 +33,7 @@ internal static class Shards
         ("ip-pools", 10, Needs.None, ["IpPools/*"]),
         ("packages", 10, Needs.Images | Needs.Package, ["Image", "ImageContent", "Package"]),
         ("arm64", 10, Needs.Images | Needs.Package | Needs.Arm64 | Needs.Emulator, ["Arm64"]),
-        ("upgrade", 10, Needs.ReleasedAgent, ["Upgrade"]),
+        ("upgrade", 10, Needs.ReleasedAgent, ["Upgrade", "Services/ProxyUpgrade"]),
         ("format-upgrade", 10, Needs.OlderFormatAgent, ["FinalUpgrade", "Checks/DryRun"]),
         ("model", 20, Needs.None, ["Model/*"]),
         ("service-incidents", 20, Needs.None, ["Diagnosis/ServiceIncident"]),

@@ -4,18 +4,15 @@ namespace Fabric.EndToEnd;
 
 public sealed class DualStackServicePoolLab() : PoolLab("10.96.0.0/12,fd00:10:96::/112");
 
-/// <summary>A pool's pods as clients of kube-proxy's Services with <c>externalTrafficPolicy: Local</c>.</summary>
+/// <summary>A pool's pods, which kube-proxy would take for external clients, at Services with <c>externalTrafficPolicy: Local</c>.</summary>
 [Trait("Feature", "ip-pools")]
 public sealed class LocalServiceTests(DualStackServicePoolLab lab) : IClassFixture<DualStackServicePoolLab>
 {
-    [SkippableTheory]
-    [InlineData(KubeProxyMode.Nftables)]
-    [InlineData(KubeProxyMode.IptablesNft)]
+    [SkippableFact]
     [Trait("Tier", "all")]
     [Trait("Datapath", "both")]
-    public Task Kube_proxy_serves_a_pools_pod_at_a_node_port_with_the_policy_Local(KubeProxyMode mode) => lab.TestAsync(async () =>
+    public Task At_its_own_nodes_node_port_a_pools_pod_reaches_an_endpoint_on_another_node() => lab.TestAsync(async () =>
     {
-        Skip.If(LabKubeProxy.Missing(mode) is not null, LabKubeProxy.Missing(mode));
         await using var web = await PoolPod.StartAsync(lab, lab.First, "web-5");
         await using var db = await PoolPod.StartAsync(lab, lab.Second, "db-5");
         lab.Server.Apply("""
@@ -26,13 +23,17 @@ public sealed class LocalServiceTests(DualStackServicePoolLab lab) : IClassFixtu
             """);
         // The lab's underlay has no IPv6 address.
         const string NodeV6 = "fd00:77::1";
-        lab.First.Lab.Namespace.Ip("address", "replace", $"{NodeV6}/128", "dev", "lo");
-        using var proxy = new LabKubeProxy(lab.First.Lab, mode) { NodeAddressV6 = NodeV6 };
-        foreach (var (isV6, node, clusterIp) in new[] { (false, $"{lab.First.Lab.Address}", "10.96.0.45"), (true, NodeV6, "fd00:10:96::45") })
+        lab.First.Lab.Namespace.Ip("address", "replace", $"{NodeV6}/128", "dev", LabNode.UnderlayNic, "nodad");
+        foreach (var (isV6, node, family) in new[] { (false, $"{lab.First.Lab.Address}", "IPv4"), (true, NodeV6, "IPv6") })
         {
-            var endpoint = new KubeProxyEndpoint(db.AddressOf(isV6), RackLab.ServerPort, lab.Second.Lab.Name);
-            var tcp = new KubeProxyService("default/local:tcp", clusterIp, 80, endpoint) { NodePort = 30_045, IsExternalLocal = true };
-            proxy.Program([tcp, tcp with { Name = "default/local:udp", Protocol = "udp" }]);
+            lab.Server.Apply($$"""
+                apiVersion: discovery.k8s.io/v1
+                kind: EndpointSlice
+                metadata: {name: local-{{family.ToLowerInvariant()}}, namespace: default, labels: {kubernetes.io/service-name: local} }
+                addressType: {{family}}
+                endpoints: [{addresses: ['{{db.AddressOf(isV6)}}'], nodeName: {{lab.Second.Lab.Name}} }]
+                ports: [{name: tcp, port: {{RackLab.ServerPort}} }, {name: udp, protocol: UDP, port: {{RackLab.ServerPort}} }]
+                """);
 
             var answer = $"db-5 {web.AddressOf(isV6)}";
             await RackLab.AwaitAnswerAsync(web.Sandbox.Namespace, node, 30_045, answer);

@@ -38,12 +38,12 @@ public static class RelayFlows
         }
 
         var enteredThere = Match.Any.Reg(ServiceLayout.CtEntryNode, peer.OwnerId);
-        yield return Flow(cookie, ServiceLayout.RelaySourceTable, ServicePriority.Relay.Peer, enteredThere.IsRelayedConnection().IsFor(peer),
+        yield return Flow(cookie, ServiceLayout.RelaySourceTable, ServicePriority.RelaySource.SamePeer, enteredThere.IsRelayedConnection().IsFor(peer),
             Goto(AfterConntrackState));
         foreach (var pair in PeerFlows.VtepPairs(network, peer).Take(1))
         {
             // Without dec_ttl, one flow serves both IP families.
-            yield return Flow(cookie, ServiceLayout.RelayReplyTable, ServicePriority.Relay.Peer, enteredThere,
+            yield return Flow(cookie, ServiceLayout.RelayReplyTable, ServicePriority.RelayReply.Peer, enteredThere,
             [
                 FlowAction.SetField(OxmField.EthSrc, network.VirtualMac.Bits), FlowAction.SetField(OxmField.TunId, network.Vni.Value),
                 .. PeerFlows.SetEndpoints(network, pair), FlowAction.Load(RegisterLayout.OutPort, network.TunnelPort.Value), Goto(AfterForward),

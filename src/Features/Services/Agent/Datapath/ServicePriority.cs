@@ -51,7 +51,12 @@ internal static class ServicePriority
         public const ushort Refused = 150;
     }
 
-    public static class Relay
+    public static class RelaySource
+    {
+        public const ushort SamePeer = 100;
+    }
+
+    public static class RelayReply
     {
         public const ushort Peer = 100;
     }
@@ -150,8 +155,8 @@ internal static class ServicePriority
         .Priorities(ServiceLayout.HostPortTable, HostPort.Mapping, HostPort.FirstFragment, HostPort.Track)
         .Priorities(PipelineTable.ConntrackState, ConntrackState.RelayedReply, ConntrackState.Refused)
         .Priorities(PipelineTable.ConntrackState, ConntrackState.LookUp, ConntrackState.RefusedToHost, ConntrackState.PortClash, ConntrackState.PortLookUp)
-        .Priorities(ServiceLayout.RelaySourceTable, Relay.Peer)
-        .Priorities(ServiceLayout.RelayReplyTable, Relay.Peer)
+        .Priorities(ServiceLayout.RelaySourceTable, RelaySource.SamePeer)
+        .Priorities(ServiceLayout.RelayReplyTable, RelayReply.Peer)
         .Priorities(ServiceLayout.SourcePortTable, SourcePort.Change, SourcePort.Restore, SourcePort.Changed, SourcePort.Unchanged)
         .Priorities(ServiceLayout.ConntrackTable, ServiceConntrack.Invalid, ServiceConntrack.Preexisting, ServiceConntrack.Known,
             ServiceConntrack.MidStream)

@@ -121,7 +121,7 @@ public sealed class ServiceFlowsTests
     public void Pods_find_node_ports_at_the_addresses_that_are_named()
     {
         var plan = AgentTestOptions.NewFlowPlan(("nodeport-addresses", "172.30.0.0/24"));
-        Assert.Equal(["nw_dst=172.30.0.1"], plan.Compute(StateWith(ServiceScope.All, Frontend(1, "10.96.0.1"))).Values.SelectMany(f => f)
+        Assert.Equal(["nw_dst=172.30.0.1", "nw_dst=172.30.0.2"], plan.Compute(StateWith(ServiceScope.All, Frontend(1, "10.96.0.1"))).Values.SelectMany(f => f)
             .Where(f => f.Text.Text.EndsWith("goto_table:45", StringComparison.Ordinal)).Select(f => f.Flow.Match.ToString().Split(',')[^1]));
     }
 
