@@ -86,6 +86,9 @@ public sealed class ServiceLayout : IFeatureTables
     /// <inheritdoc cref="PeerLow"/>
     public static Subfield PeerHigh { get; } = OxmField.Registers[12][0, 15];
 
+    /// <summary>reg12[16..31]: the host port that a pod has dialled. On the userspace datapath, a datagram's later fragments have only this.</summary>
+    public static Subfield DialledPort { get; } = OxmField.Registers[12][16, 31];
+
     /// <summary>reg9: the number of the client's session affinity endpoint. For a client without one, it holds the two fields below.</summary>
     public static Subfield AffinityEndpoint { get; } = OxmField.Registers[9].All;
 

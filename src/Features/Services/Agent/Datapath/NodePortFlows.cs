@@ -54,11 +54,12 @@ public static class NodePortFlows
                       where protocol is not null
                       let toFamily = hostPort.Pod.IsV6 ? toNode.Ipv6() : toNode.Ip()
                       let toAddress = hostPort.Port.Address is { Bits: var bits } address && bits != 0 ? toFamily.To(address) : toFamily
-                      select (Match: toAddress.NwProto(protocol.Value).TpDst((ushort)hostPort.Port.Port), HostPort: hostPort);
-        foreach (var (match, hostPort) in targets.DistinctBy(target => target.Match))
+                      select (Match: toAddress.NwProto(protocol.Value), Port: (ushort)hostPort.Port.Port, HostPort: hostPort);
+        foreach (var (match, port, hostPort) in targets.DistinctBy(target => (target.Match, target.Port)))
         {
-            yield return Flow(cookie, ServiceLayout.HostPortTable, ServicePriority.HostPort.Mapping, match, ServiceFlows.Translate(ServiceLayout.ConntrackTable));
-            yield return Flow(cookie, ServiceLayout.LoadBalanceTable, ServicePriority.ServiceLoadBalance.Choose, match.Reg(RegisterLayout.SelectGroup, 0),
+            yield return Flow(cookie, ServiceLayout.HostPortTable, ServicePriority.HostPort.Mapping, match.TpDst(port),
+                FlowAction.Load(ServiceLayout.DialledPort, port), ServiceFlows.Translate(ServiceLayout.ConntrackTable));
+            yield return Flow(cookie, ServiceLayout.LoadBalanceTable, ServicePriority.ServiceLoadBalance.Choose, match.Reg(ServiceLayout.DialledPort, port),
                 ServiceGroups.DnatTo(new ServiceEndpoint(hostPort.Pod, (ushort)hostPort.Port.ContainerPort)));
         }
     }
