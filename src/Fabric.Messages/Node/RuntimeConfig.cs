@@ -40,7 +40,7 @@ public sealed record RuntimeConfig(
 /// <summary>A host port that is forwarded to a container port.</summary>
 /// <param name="Protocol"><c>tcp</c>, <c>udp</c> or <c>sctp</c>.</param>
 /// <param name="Address">The host IP. Null matches all of the node's addresses, and <c>0.0.0.0</c> or <c>::</c> all of one family.</param>
-public sealed record HostPort(int Port, int ContainerPort, [property: Redact(Sensitive.Identifier)] string Protocol, IpAddress? Address)
+public sealed record HostPort(int Port, int ContainerPort, [property: Redact(Sensitive.Identifier)] string Protocol, IpAddress? Address = null)
 {
     /// <summary>Whether a packet could match both mappings.</summary>
     public bool Overlaps(HostPort other) => Port == other.Port && Protocol == other.Protocol
