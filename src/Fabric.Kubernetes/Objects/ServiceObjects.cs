@@ -37,7 +37,8 @@ public sealed record ServiceSpec(
     ImmutableSortedDictionary<string, string>? Selector = null,
     string? ExternalName = null,
     string? ClusterIP = null,
-    string? IpFamilyPolicy = null);
+    string? IpFamilyPolicy = null,
+    string? TrafficDistribution = null);
 
 /// <param name="Name">May be null if the Service has only one port.</param>
 /// <param name="Protocol">TCP, UDP or SCTP; null: TCP.</param>

@@ -33,6 +33,9 @@ public sealed record MemberEntry(
     bool IsDrained,
     bool IsFormer)
 {
+    /// <summary>The highest format level that its agent reads; 0 if the answering agent is too old to say.</summary>
+    public int EventLevel { get; init; }
+
     /// <summary>The agent's Akka membership, as seen from the answering node; null if it is not a member of the Akka cluster.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public AgentEntry? Agent { get; init; }

@@ -27,7 +27,9 @@ internal sealed class ConnectionReader(TrafficSource traffic)
     [
         .. from record in records
            let flow = record.Flow
-           where !flow.IsPolicyExempt
+           // An earlier release exempted a pod's own node, so such a connection counts only if the node has evaluated it.
+           let isToOwnNode = flow.Target.Kind == TrafficEndKind.Node && flow.Target.Node == flow.Source.Node
+           where !flow.IsPolicyExempt && !(isToOwnNode && flow.Egress is null)
            let connection = new ConnectionTuple(flow.TranslatedSource ?? flow.Source.Address, flow.Target.Address, flow.Protocol, flow.Port)
            group record by (Source: NameOf(flow.Source), Target: NameOf(flow.Target), connection, flow.Network) into matches
            select new MapConnection(matches.Key.Source, matches.Key.Target, matches.Key.connection, matches.Key.Network,

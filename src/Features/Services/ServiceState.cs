@@ -40,6 +40,13 @@ public sealed class ServiceState : IServiceProxyState, IPeerPathSource
     /// <summary>The clients for which the node's flows translate connections to these Services.</summary>
     public ServiceScope Scope { get; init; }
 
+    /// <summary>Null in the journals of earlier releases.</summary>
+    public ProxyProfile? Profile { get; init; }
+
+    /// <summary>See <see cref="ServiceConnection.LegacyScope"/>.</summary>
+    [JsonIgnore]
+    public ServiceScope? LegacyScope => Profile is { KeepsClients: true } ? null : Scope;
+
     /// <summary>Whether the cluster's Services have been read. Until then, an address that is not here may be a Service's.</summary>
     [JsonPropertyName("areRead")]
     public bool HasSynced { get; init; }
@@ -86,19 +93,26 @@ public sealed class ServiceState : IServiceProxyState, IPeerPathSource
     {
         var changed = e.Endpoints.Select(change => (Change: change, Old: Find(change.Id))).Where(c => c.Old is not null)
             .Select(c => c.Old! with { Endpoints = Apply(c.Old!.Endpoints, c.Change) });
-        return With(sequenceNr, [.. e.Frontends, .. changed], e.Removed, e.Scope ?? Scope, e.HasSynced ?? HasSynced).WithHostPorts(e.HostPorts ?? HostPorts ?? []);
+        var profile = e.Profile ?? (e.Scope is null ? Profile : null);
+        return With(sequenceNr, [.. e.Frontends, .. changed], e.Removed, e.Scope ?? Scope, e.HasSynced ?? HasSynced, profile)
+            .WithHostPorts(e.HostPorts ?? HostPorts ?? []);
     }
 
     /// <summary>Returns the state with these frontends changed and removed.</summary>
     public ServiceState With(ImmutableArray<ServiceFrontend> changed, ImmutableArray<uint> removed) =>
-        changed.IsEmpty && removed.IsEmpty ? this : With(SequenceNr, changed, removed, Scope, HasSynced);
+        changed.IsEmpty && removed.IsEmpty ? this : With(SequenceNr, changed, removed, Scope, HasSynced, Profile);
 
     public ServiceState With(ServiceScope scope, bool hasSynced) =>
-        (scope, hasSynced) == (Scope, HasSynced) ? this : With(SequenceNr, [], [], scope, hasSynced);
+        (scope, hasSynced) == (Scope, HasSynced) ? this : With(SequenceNr, [], [], scope, hasSynced, Profile);
+
+    public ServiceState With(ProxyProfile profile) => profile == Profile ? this : With(SequenceNr, [], [], Scope, HasSynced, profile);
 
     public ServiceState WithHostPorts(ImmutableArray<PodHostPort> hostPorts) => hostPorts.SequenceEqual(HostPorts ?? [])
         ? this
-        : new(SequenceNr, _pages) { Scope = Scope, HasSynced = HasSynced, LastId = LastId, HostPorts = hostPorts.IsEmpty ? null : hostPorts };
+        : new(SequenceNr, _pages)
+        {
+            Scope = Scope, Profile = Profile, HasSynced = HasSynced, LastId = LastId, HostPorts = hostPorts.IsEmpty ? null : hostPorts,
+        };
 
     // External clients are relayed through the tunnel.
     bool IPeerPathSource.UsesTunnel => Scope != ServiceScope.Off;
@@ -121,17 +135,20 @@ public sealed class ServiceState : IServiceProxyState, IPeerPathSource
         }
         // Only the last event may mark the Services as completely read.
         next = next with { Scope = Scope == before.Scope ? null : Scope, HasSynced = HasSynced == before.HasSynced ? null : HasSynced };
+        if (next.Scope is not null || Profile != before.Profile)
+            next = next with { Profile = Profile };
         if (!next.IsEmpty)
             yield return next;
         if (!PodHostPort.AreSame(HostPorts, before.HostPorts))
             yield return new ServicesChanged("the host ports of this node's pods changed", [], [], []) { HostPorts = HostPorts ?? [] };
     }
 
-    private ServiceState With(long sequenceNr, ImmutableArray<ServiceFrontend> changed, ImmutableArray<uint> removed, ServiceScope scope, bool hasSynced) =>
-        new(sequenceNr, UpdatePages(_pages, changed, removed))
+    private ServiceState With(long sequenceNr, ImmutableArray<ServiceFrontend> changed, ImmutableArray<uint> removed, ServiceScope scope, bool hasSynced,
+        ProxyProfile? profile) => new(sequenceNr, UpdatePages(_pages, changed, removed))
         {
             Scope = scope,
             HasSynced = hasSynced,
+            Profile = profile,
             HostPorts = HostPorts,
             LastId = changed.Select(f => f.Id).LastOrDefault(id => Find(id) is null, LastId),
         };
@@ -208,7 +225,7 @@ public static class ServiceStateSnapshot
         writer.WriteStartObject();
         var all = new ServiceState(state.SequenceNr, frontends: null)
         {
-            Scope = state.Scope, HasSynced = state.HasSynced, LastId = state.LastId, HostPorts = state.HostPorts,
+            Scope = state.Scope, Profile = state.Profile, HasSynced = state.HasSynced, LastId = state.LastId, HostPorts = state.HostPorts,
         };
         using (var header = JsonSerializer.SerializeToDocument(all, ServiceStateJson.Default.ServiceState))
         {

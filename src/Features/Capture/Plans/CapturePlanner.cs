@@ -105,23 +105,30 @@ internal sealed class CapturePlanner(EvidenceSource source, CaptureQuery query)
             .WithAddresses(service.Addresses.Select(frontend => frontend.Address).Concat(named));
     }
 
-    /// <returns>Null if any node may masquerade the client.</returns>
+    /// <returns>Null if the target may see any address.</returns>
     private ImmutableArray<IpAddress>? AliasesOf(CaptureEnd from, ImmutableArray<NodeName> clientNodes, ResolvedEndpoint server, CaptureEnd to)
     {
-        if (server.Service is { } timeline)
+        if (server.Service is { Versions: [.., { Service: var service }] })
         {
-            var clusterIps = timeline.Versions[^1].Service.Addresses.Where(frontend => frontend.Kind == ServiceAddressKind.Cluster);
-            if (from.IsOutsideCluster() || (server.Address is { } address && clusterIps.All(frontend => frontend.Address != address)))
-                return null;
+            var isClusterIp = server.Address is { } address ? service.Addresses.Contains(new ServiceAddress(address)) : !from.IsOutsideCluster();
+            // Any other address may be another node's, where even a node is an external client.
+            var isOnEntryNode = isClusterIp && !from.IsOutsideCluster();
+            var client = ServiceConnection.ClientOf(isPod: from is { Pods: not null, Hosts.IsEmpty: true }, isOnEntryNode);
+            var connection = new ServiceConnection(client, isClusterIp ? DialledAddress.ClusterIp : DialledAddress.NodePort);
+            // A hostNetwork pod accepts no relayed client, and neither does a node that still runs an earlier release.
+            if (ServiceRouting.SourceOf(service.ExternalPolicy, connection, isLocal: false, acceptsRelays: false) == SeenSource.EntryGateway)
+                return to.Hosts.IsEmpty && source.Nodes.Length <= CaptureLimits.MaxNodes ? [.. GatewaysOf(source.Nodes)] : null;
         }
         else if (to.Hosts.IsEmpty)
         {
             return [];
         }
-        // Fabric masquerades with address 1 of the node's pod CIDR, and the host with address 2 or its own.
+        // A node's own connections arrive from address 2 of its pod CIDR. Towards a hostNetwork pod, the host masquerades with any of its addresses.
         var nodes = source.Nodes.Where(node => clientNodes.Contains(node.Name)).ToList();
-        var gateways = nodes.SelectMany(node => node.PodCidrs).Where(cidr => cidr.Size > 2).SelectMany(cidr => (IpAddress[])[cidr.At(1), cidr.At(2)]);
-        return [.. gateways.Concat(to.Hosts.IsEmpty ? [] : nodes.SelectMany(node => node.Addresses))];
+        return [.. GatewaysOf(nodes).Concat(to.Hosts.IsEmpty ? [] : nodes.SelectMany(node => node.Addresses))];
+
+        static IEnumerable<IpAddress> GatewaysOf(IEnumerable<KnownNode> owners) =>
+            owners.SelectMany(node => node.PodCidrs).Where(cidr => cidr.Size > 2).SelectMany(cidr => (IpAddress[])[cidr.At(1), cidr.At(2)]);
     }
 
     private (ImmutableArray<NodeName> Nodes, ImmutableArray<NodeName> Standby) ChooseNodes(CapturePlan plan, bool isOutside, string subject)

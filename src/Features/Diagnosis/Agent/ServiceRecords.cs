@@ -43,7 +43,7 @@ internal static class ServiceRecords
                 null or { Ready: not false } => EndpointState.Ready,
                 { Terminating: true, Serving: not false } => EndpointState.Terminating,
                 _ => EndpointState.Unready,
-            });
+            }, TopologyHints.Of(endpoint));
         }
     }
 }

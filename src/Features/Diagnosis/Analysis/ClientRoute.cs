@@ -65,7 +65,7 @@ internal sealed class ClientRoute(ConnectionEnd client, IpAddress source, Packet
             return false;
         if (Frontends.IsEmpty)
             return LegOf(attempt) is not null && !(BypassesService && flow.Service is not null);
-        // A policy's denial (a null outcome) of a packet that kube-proxy has already translated records the endpoint, but not the Service.
+        // A policy's denial (a null outcome) of a packet that the host or another node has translated records the endpoint, but not the Service.
         if (attempt.Outcome is null && flow.Service is null && LegOf(attempt) is not null)
             return true;
         return flow.Service is { Address: null, Name: var name }

@@ -6,7 +6,8 @@ namespace Fabric.Diagnosis;
 
 /// <summary>Explains unanswered connections to a node's address, which the node may forward to a pod with a host port.</summary>
 /// <remarks>
-/// Another plugin may implement host ports, and Fabric can't replay its rules. So client-side failures and denials on the node are correlated by time.
+/// The journals of an earlier release have no host ports, so <see cref="HostPortRoutes"/> can't follow them. Instead, client-side failures and
+/// denials on the node are correlated by time.
 /// A route is one client's connections to the destination, and a leg is its branch to one target. An attempt with a null outcome is a policy's denial.
 /// </remarks>
 internal static class HostPortFindings

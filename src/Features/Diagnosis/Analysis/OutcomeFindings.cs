@@ -107,18 +107,22 @@ internal sealed class OutcomeFindings(EvidenceSource source, IReadOnlyDictionary
             return new Finding(Cause.NoService, $"Service {service} was not known yet", period);
         if (ServiceAddressFindings.FormerAddress(route.Service, last, period) is { } former)
             return former;
+        var isHinted = route.Service.Endpoints.Any(e =>
+            e is { State: EndpointState.Ready, Hints: not null } && e.Address == last.Flow.Target.Address && e.Period.Contains(last.Time));
         var reason = last switch
         {
+            { Flow.Service: not null } when isHinted =>
+                $"the Service proxy on {node} sends it to {last.Flow.Target.Address}, an endpoint of {service} that is meant for other clients",
             { Flow: { Service: not null, HasEndpoint: true } } =>
                 $"the Service proxy on {node} sends it to {last.Flow.Target.Address}, which is not a ready endpoint of {service}",
             { Outcome: TrafficOutcome.Unreachable } =>
                 $"a firewall on {node} rejects it (ICMP), or the Service proxy there does not forward it, although {service} has ready endpoints",
-            _ when node != last.Node => $"the node port on {node} does not accept it, although {service} has ready endpoints",
+            _ when node != last.Node && last.Flow.Service is null => $"the node port on {node} does not accept it, although {service} has ready endpoints",
             _ => $"the Service proxy on {node} does not forward it, although {service} has ready endpoints",
         };
         return new Finding(Cause.Proxy, reason, period)
         {
-            Evidence = node == last.Node
+            Evidence = node == last.Node || last.Flow.Service is not null
                 ? []
                 : ["kube-proxy serves node ports only at its nodePortAddresses: in nftables mode, by default the primary address."],
             Remedy = new Remedy("Check the node's firewall, and that kube-proxy or Fabric's agent runs there and reaches the API server:",

@@ -2,7 +2,6 @@ using Fabric.History;
 using Fabric.Kubernetes.Pods;
 using Fabric.Messages;
 using Fabric.Policy;
-using Fabric.Services;
 
 namespace Fabric.Diagnosis;
 
@@ -33,7 +32,7 @@ internal sealed class PolicyRemedies(Func<NodeName?, string?, PodInfo?> labelsOf
         return Combine([first, StepFor(targetDenial, labelsOf(leg.Target.Node, targetDenial.Pod.Key), route.Client, isPodPeer: true)]);
     }
 
-    /// <summary>The remedy if policies see a node's address: the client is on the host network, or a node masquerades it.</summary>
+    /// <summary>The remedy if policies see a node's address: the client is on the host network, or an earlier release masquerades it.</summary>
     private static Remedy ForNodeAddress(ClientRoute route, PolicyVerdict verdict, PodInfo? pod, NodeName? clientHost)
     {
         if (RuleWithServicePort(route, verdict) is { Policy: { Kind: "NetworkPolicy" or "TrafficPolicy" } policy } rule)
@@ -41,35 +40,13 @@ internal sealed class PolicyRemedies(Func<NodeName?, string?, PodInfo?> labelsOf
             return new Remedy($"In {rule}, replace the Service's port {route.Port} with the target port {verdict.Connection.Port}:",
                 EditCommand(policy));
         }
-        if (clientHost is null && AvoidMasquerading(route) is { } remedy)
-            return remedy;
+        // A rule for the node's address would admit every client.
+        if (clientHost is not { } node)
+            return new Remedy($"A node with an earlier release of Fabric masquerades the client. Upgrade all nodes, so that policies see {route.Source}.");
         var address = verdict.Connection.Source;
         var advice = $"allow {verdict.Connection.Service} from the node's address {address} in {verdict.Rule?.Policy.ToString() ?? "an ipBlock"}";
-        var warning = clientHost is { } node
-            ? $"no podSelector matches the host network. This rule allows all of {node} and the clients that it masquerades; other nodes need their own"
-            : $"this rule allows every client that is masqueraded as {address}";
-        return Combine([new Step(advice, pod is null ? null : ManifestOf(verdict, pod, null, clientHost?.Value ?? $"{address}"), Warning: warning)]);
-    }
-
-    /// <summary>Suggests how to avoid masquerading, because a rule for the node's address would admit every client.</summary>
-    /// <returns>Null if no setting keeps the client's address.</returns>
-    private static Remedy? AvoidMasquerading(ClientRoute route)
-    {
-        var usesClusterIp = route.FrontendPacket is null;
-        if (route.Client.Pod is not null)
-        {
-            return new Remedy(usesClusterIp
-                ? "The Service proxy masquerades the pod, so no rule can select it by its labels. Check kube-proxy's masqueradeAll and clusterCIDR."
-                : "Let the pod connect to the Service's name or ClusterIP, so that a rule can select it by its labels.");
-        }
-        // The API server accepts externalTrafficPolicy only for a Service that external clients can reach, and it has no effect on the ClusterIP.
-        if (usesClusterIp || route.Service?.Versions[^1].Service is not { ExternalPolicy: TrafficPolicy.Cluster } service
-            || !service.Ports.Any(port => port.NodePort > 0) && service.Addresses.All(frontend => frontend.Kind == ServiceAddressKind.Cluster))
-            return null;
-        return new Remedy(
-            "Set the Service's externalTrafficPolicy to Local, so that a rule can name the client. "
-            + "Only nodes with an endpoint then accept external connections:",
-            ServiceFindings.PatchCommand(service.Key, """[{"op": "add", "path": "/spec/externalTrafficPolicy", "value": "Local"}]"""));
+        var warning = $"no podSelector matches the host network. This rule allows all of {node}; other nodes need their own";
+        return Combine([new Step(advice, pod is null ? null : ManifestOf(verdict, pod, null, node.Value), Warning: warning)]);
     }
 
     private static string EditCommand(PolicyRef policy) => $"kubectl edit {policy.Kind.ToLowerInvariant()} "
@@ -100,7 +77,7 @@ internal sealed class PolicyRemedies(Func<NodeName?, string?, PodInfo?> labelsOf
         // Another feature has more specific advice, for example for a domain name.
         if (advice != verdict.Remedy)
             return new Step(advice);
-        // Rules match a node port or an external IP by its untranslated address.
+        // Rules match an address that the bridge does not translate by that address itself.
         var peer = isIngress ? route.Client : leg?.Target ?? new ConnectionEnd(null, null, [address], Period.Always);
         return StepFor(verdict, pod, peer, dropped.Node.Bridge!.ClusterCidrs.Any(cidr => cidr.Contains(address)));
     }

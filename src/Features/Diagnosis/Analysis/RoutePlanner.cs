@@ -34,9 +34,10 @@ internal sealed class RoutePlanner(EvidenceSource source, int maxLegs)
         var clientAddresses = byNode.SelectMany(node => node.SelectMany(client => client.Addresses), (node, address) => (node.Key, address)).ToHashSet();
         var attempts = Attempt.Extract(records, source.Range).Where(attempt => clientAddresses.Contains((attempt.Node, attempt.Flow.Source.Address))).ToList();
         var addresses = AddressesOf(target).ToHashSet();
+        var hostPorts = await HostPortRoutes.FindAsync(source, target, attempts);
         // Records with a Lookup count DNS errors, not connections.
-        var relevant = attempts.FindAll(a =>
-            a.Flow.Lookup is null && (addresses.Contains(a.Flow.RequestedAddress) || addresses.Contains(a.Flow.Target.Address)));
+        var relevant = attempts.FindAll(a => a.Flow.Lookup is null && (addresses.Contains(a.Flow.RequestedAddress)
+            || addresses.Contains(a.Flow.Target.Address) || hostPorts?.MayHaveUsed(a, connection.Port) == true));
         var failed = relevant.Where(attempt => !attempt.IsSuccess).ToLookup(attempt => attempt.Flow.Source.Address, attempt => attempt.Flow.Target.Address);
         var ranked = clients.OrderByDescending(client => (client.Addresses.Any(failed.Contains), client.Period.To)).ToList();
 
@@ -45,7 +46,7 @@ internal sealed class RoutePlanner(EvidenceSource source, int maxLegs)
         // A client that connects only to the endpoints does not depend on the Service's address.
         var bypassing = routes.Select(route => route.Client)
             .Where(client => !relevant.Exists(a => a.Flow.Service is not null && client.Addresses.Contains(a.Flow.Source.Address))).ToHashSet();
-        foreach (var (protocol, port) in services?.PortsOf(relevant) ?? PortsOf(connection, relevant))
+        foreach (var (protocol, port) in services?.PortsOf(relevant) ?? PortsOf(connection, relevant, addresses))
         {
             var used = relevant.FindAll(attempt => attempt.Protocol == protocol && (attempt.RequestedPort == port || attempt.Flow.Port == port));
             foreach (var client in InterfacesOf(ranked, target).Take(maxLegs).Except(bypassing))
@@ -56,6 +57,7 @@ internal sealed class RoutePlanner(EvidenceSource source, int maxLegs)
                         : await services.PlanAsync(client, address, protocol, port, used));
             }
         }
+        routes.ForEach(route => hostPorts?.Translate(route));
         var bySource = relevant.ToLookup(attempt => attempt.Flow.Source.Address);
         var allBySource = attempts.Where(attempt => attempt.Flow.Lookup is null).ToLookup(attempt => attempt.Flow.Source.Address);
         var traffic = Attempt.ExtractTcp(records, source.Range).Where(sample => clientAddresses.Contains((sample.Node, sample.Flow.Source.Address)))
@@ -82,20 +84,23 @@ internal sealed class RoutePlanner(EvidenceSource source, int maxLegs)
         : service.Versions.SelectMany(version => version.Service.Addresses, (_, frontend) => frontend.Address)
             .Concat(service.Endpoints.Select(endpoint => endpoint.Address)).Concat(target.Address is { } named ? [named] : []);
 
-    private static IEnumerable<(PacketProtocol, ushort)> PortsOf(ConnectionQuery connection, List<Attempt> attempts)
+    private static IEnumerable<(PacketProtocol, ushort)> PortsOf(ConnectionQuery connection, List<Attempt> attempts, HashSet<IpAddress> targets)
     {
         if (connection.Port is { } port)
         {
             // Use the recorded protocols, unless both ends are single pods or addresses: those specify one packet, as in fabric trace.
             var observed = attempts.Where(a =>
-                a.Flow.Port == port && connection is { Protocol: null } and not { Source.DefaultsToPing: true, Target.DefaultsToPing: true });
+                PortAtTarget(a) == port && connection is { Protocol: null } and not { Source.DefaultsToPing: true, Target.DefaultsToPing: true });
             return observed.Select(attempt => (attempt.Protocol, port)).Distinct().DefaultIfEmpty((connection.Protocol ?? PacketProtocol.Tcp, port));
         }
         var protocol = connection.Protocol ?? (connection.Target.Domain is null ? PacketProtocol.Icmp : PacketProtocol.Tcp);
         var used = connection.Target.DefaultsToPing && connection.Source.DefaultsToPing ? []
             : attempts.Where(attempt => attempt.Protocol == (connection.Protocol ?? attempt.Protocol)).OrderBy(attempt => attempt.IsSuccess)
-                .Select(attempt => (attempt.Protocol, attempt.Flow.Port)).Distinct().Take(ServiceRoutePlanner.MaxPorts);
+                .Select(attempt => (attempt.Protocol, PortAtTarget(attempt))).Distinct().Take(ServiceRoutePlanner.MaxPorts);
         return used.DefaultIfEmpty((protocol, protocol == PacketProtocol.Icmp ? (ushort)0 : DefaultPort));
+
+        // Behind a host port, the record's target is the pod.
+        ushort PortAtTarget(Attempt attempt) => targets.Contains(attempt.Flow.Target.Address) ? attempt.Flow.Port : attempt.RequestedPort;
     }
 
     /// <summary>Selects each pod's interface on the default network, unless the pod shares only a virtual network with the target.</summary>

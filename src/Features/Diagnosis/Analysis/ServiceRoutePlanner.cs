@@ -6,7 +6,7 @@ using Fabric.Services;
 
 namespace Fabric.Diagnosis;
 
-/// <summary>Follows a client through a Service to its endpoints, by the rules that kube-proxy and Fabric's proxy have in common.</summary>
+/// <summary>Follows a client through a Service to its endpoints, as <see cref="ServiceRouting"/> would have chosen them at each time.</summary>
 /// <param name="entry">The node that gets the connections, if that is not each client's own.</param>
 /// <remarks>A route is one client's connections to the destination. It has a leg for each target pod or endpoint.</remarks>
 internal sealed class ServiceRoutePlanner(EvidenceSource source, ConnectionQuery connection, ServiceTimeline timeline, NodeName? entry)
@@ -14,7 +14,7 @@ internal sealed class ServiceRoutePlanner(EvidenceSource source, ConnectionQuery
     public const int MaxPorts = 8;
 
     private readonly Dictionary<IpAddress, List<KnownNode>> _owners = [];
-    private readonly Dictionary<NodeName, ServiceScope> _scopes = [];
+    private readonly ProxyHistory _proxies = new(source);
     private readonly ServiceFindings _findings = new(timeline);
 
     /// <summary>Whether the queried address is a node's rather than one of the Service's own.</summary>
@@ -58,12 +58,11 @@ internal sealed class ServiceRoutePlanner(EvidenceSource source, ConnectionQuery
         };
         if (named is { } address && !clusterIps.Contains(address) && port > 0)
             route.FrontendPacket = PacketQuery.Between(from, address, protocol, port);
-        var usesKubeProxy = route.FrontendPacket is not null && await UsesKubeProxyAsync(route);
-        var recordedSnatAddress = attempts
-            .FindLast(a => a.Flow.Source.Address == from && route.Frontends.Contains(a.Flow.RequestedAddress))?.Flow.TranslatedSource;
+        var translations = await TranslationsOfAsync(route);
+        var recorded = attempts.FindAll(a => a.Flow.Source.Address == from && route.Frontends.Contains(a.Flow.RequestedAddress));
         var versions = timeline.Versions.Where(v => named is null || IsNodePort || v.Service.Addresses.Any(frontend => frontend.Address == named)).ToList();
         foreach (var version in versions.Where(version => version.Period.Overlaps(client.Period)))
-            AddEndpoints(route, version.Service, version.Period.Intersect(client.Period), usesKubeProxy, recordedSnatAddress);
+            AddEndpoints(route, version.Service, version.Period.Intersect(client.Period), translations, recorded);
         var absent = Period.Since(versions[0].Period.From).Intersect(client.Period).Except(versions.Select(version => version.Period));
         route.Findings.AddRange(absent.Select(gap => _findings.ServiceMissing(gap, named)));
         return route;
@@ -77,8 +76,38 @@ internal sealed class ServiceRoutePlanner(EvidenceSource source, ConnectionQuery
     private KnownNode? OwnerOf(EndpointPeriod endpoint) => EvidenceSource.OwnerAt(
         _owners.GetValueOrDefault(endpoint.Address) ?? (_owners[endpoint.Address] = source.OwnersOf(endpoint.Address)), endpoint.Period.From);
 
+    /// <summary>How the route's connections were translated over time, which an upgrade or a node's new zone changes.</summary>
+    private async Task<List<Translation>> TranslationsOfAsync(ClientRoute route)
+    {
+        var isOnEntryNode = route.Client.Node is not null && route.Client.Node == route.EntryNode;
+        var dialled = route.FrontendPacket is null ? DialledAddress.ClusterIp : IsNodePort ? DialledAddress.NodePort : DialledAddress.ExternalAddress;
+        var asked = new ServiceConnection(ServiceConnection.ClientOf(isPod: route.Client.Pod is not null, isOnEntryNode), dialled);
+        var atEntry = await _proxies.OfAsync(route.EntryNode ?? source.LocalNode);
+        // Only the node that translates a connection applies its hints, and that may be unknown.
+        var byEntry = atEntry.ConvertAll(proxy => new Translation(
+            proxy.Period, asked with { LegacyScope = proxy.Settings.LegacyScope }, route.EntryNode, route.EntryNode is null ? null : proxy.Settings.Zone));
+        if (asked.Client != ServiceClient.RemotePod || route.Client.Node is not { } home)
+            return byEntry;
+        // A pod whose own bridge did not translate node ports arrived at the entry node with its node's address.
+        return
+        [
+            .. from proxy in await _proxies.OfAsync(home)
+               from translation in proxy.Settings.LegacyScope is null
+                   ? [new Translation(proxy.Period, asked, home, proxy.Settings.Zone)]
+                   : byEntry.Select(AsLegacy)
+               where translation.Period.Overlaps(proxy.Period)
+               select translation with { Period = translation.Period.Intersect(proxy.Period) },
+        ];
+
+        static Translation AsLegacy(Translation translation) => translation with
+        {
+            Connection = translation.Connection with { LegacyScope = translation.Connection.LegacyScope ?? ServiceScope.All },
+        };
+    }
+
     /// <summary>Adds a leg for each serving endpoint of one version of the Service, and a finding for each period without one.</summary>
-    private void AddEndpoints(ClientRoute route, ServiceRecord service, Period period, bool usesKubeProxy, IpAddress? recordedSnatAddress)
+    /// <param name="recorded">The route's attempts.</param>
+    private void AddEndpoints(ClientRoute route, ServiceRecord service, Period period, List<Translation> translations, List<Attempt> recorded)
     {
         var isHeadless = service.Addresses.IsEmpty;
         var port = service.Ports.FirstOrDefault(p => p.Protocol == (byte)route.Protocol && NumberOf(p) == route.Port);
@@ -87,26 +116,25 @@ internal sealed class ServiceRoutePlanner(EvidenceSource source, ConnectionQuery
             route.Findings.Add(refusal);
             return;
         }
-        var isExternal = route.EntryNode != route.Client.Node || route.Client.Node is null;
-        var policy = route.FrontendPacket is null ? service.InternalPolicy : isExternal ? service.ExternalPolicy : TrafficPolicy.Cluster;
         var familyEndpoints = timeline.Endpoints.Where(e => e.Address.IsV6 == route.Source.IsV6 && e.Period.Overlaps(period)).ToList();
         var portEndpoints = familyEndpoints.FindAll(e => isHeadless || (e.Port?.Name, e.Port?.Protocol) == (port!.Name, port.Protocol));
-        // A LoadBalancer IP is announced by a node with endpoints, so only a node port or an in-cluster client pins the entry node.
-        var isLocal = policy == TrafficPolicy.Local && !isHeadless && (IsNodePort || !isExternal);
-        var serving = ServingEndpoints(portEndpoints.FindAll(e => !isLocal || OwnerOf(e)?.Name == route.EntryNode), period)
-            .DistinctBy(e => (e.Address, e.Period)).ToList();
-        foreach (var endpoint in serving)
+        // The entry node's records show whether it had to masquerade, because the endpoint's node still ran an earlier release.
+        var masqueraded = recorded.GroupBy(a => a.Flow.Target.Address).Where(same => same.Last().Flow.TranslatedSource is not null)
+            .Select(same => same.Key).ToHashSet();
+        var serving = new List<ServingEndpoint>();
+        foreach (var translation in translations.Where(translation => translation.Period.Overlaps(period)))
         {
-            var node = OwnerOf(endpoint)?.Name;
-            var isMasqueraded = route.FrontendPacket is not null
-                && ServiceMasquerade.Applies(service.ExternalPolicy, usesKubeProxy, isExternal, isRemote: node != route.EntryNode);
-            var gateway = source.Nodes.FirstOrDefault(n => n.Name == (route.EntryNode ?? node))?.GatewayOf(route.Source.IsV6);
-            var snatAddress = isMasqueraded ? gateway ?? recordedSnatAddress
-                : NodeAddressOf(route) ?? (OwnerOf(endpoint)?.HasAddress(endpoint.Address) == false ? recordedSnatAddress : null);
-            var number = isHeadless ? route.Port : endpoint.Port!.Port;
-            var packet = PacketQuery.Between(snatAddress ?? route.Source, endpoint.Address, route.Protocol, number == 0 ? null : number);
-            route.Legs.Add(new Leg(new ConnectionEnd(node, null, [endpoint.Address], Period.Always), endpoint.Period,
-                packet with { IsEstablished = connection.IsEstablished }));
+            var chosen = ServingEndpoints.During(translation.Period.Intersect(period), portEndpoints,
+                current => RouteAmong(current, route, service, translation, masqueraded));
+            serving.AddRange(chosen);
+            foreach (var (endpoint, during, seen) in chosen.DistinctBy(e => (e.Endpoint.Address, e.Period)))
+            {
+                var number = isHeadless ? route.Port : endpoint.Port!.Port;
+                var from = AddressOf(seen, route, endpoint, translation, recorded) ?? route.Source;
+                var packet = PacketQuery.Between(from, endpoint.Address, route.Protocol, number == 0 ? null : number);
+                AddLeg(route, new Leg(new ConnectionEnd(OwnerOf(endpoint)?.Name, null, [endpoint.Address], Period.Always), during,
+                    packet with { IsEstablished = connection.IsEstablished }), translation);
+            }
         }
         foreach (var gap in period.Except(serving.Select(e => e.Period)))
         {
@@ -120,33 +148,57 @@ internal sealed class ServiceRoutePlanner(EvidenceSource source, ConnectionQuery
         }
     }
 
-    /// <summary>The address with which a pod arrives at another node's node port; null for any other route.</summary>
-    private IpAddress? NodeAddressOf(ClientRoute route) => route is { Client.Pod: not null, FrontendPacket: not null } && route.EntryNode != route.Client.Node
-        ? source.Nodes.Where(node => node.Name == route.Client.Node).SelectMany(node => node.Addresses)
-            .Where(address => address.IsV6 == route.Source.IsV6).Select(address => (IpAddress?)address).FirstOrDefault()
-        : null;
-
-    /// <summary>The ready endpoints, plus the terminating ones for periods without a ready endpoint.</summary>
-    private static IEnumerable<EndpointPeriod> ServingEndpoints(List<EndpointPeriod> endpoints, Period period)
+    /// <summary>Adds a leg, or extends one that the start of a translation has not changed.</summary>
+    private static void AddLeg(ClientRoute route, Leg leg, Translation translation)
     {
-        var ready = endpoints.FindAll(e => e.State == EndpointState.Ready);
-        var terminating = from gap in period.Except(ready.Select(e => e.Period))
-                          from e in endpoints
-                          where e.State == EndpointState.Terminating && e.Period.Overlaps(gap)
-                          select e with { Period = e.Period.Intersect(gap) };
-        return ready.Select(e => e with { Period = e.Period.Intersect(period) }).Concat(terminating);
+        var earlier = leg.Period.From != translation.Period.From ? -1
+            : route.Legs.FindIndex(other => other.Packet == leg.Packet && other.Period.To == leg.Period.From);
+        if (earlier < 0)
+            route.Legs.Add(leg);
+        else
+            route.Legs[earlier] = new Leg(leg.Target, leg.Period with { From = route.Legs[earlier].Period.From }, leg.Packet);
     }
 
-    /// <summary>Whether kube-proxy handles the route.</summary>
-    private async Task<bool> UsesKubeProxyAsync(ClientRoute route)
+    private ServiceRoute<EndpointPeriod> RouteAmong(
+        List<EndpointPeriod> endpoints, ClientRoute route, ServiceRecord service, Translation translation, HashSet<IpAddress> masqueraded)
     {
-        var node = route.EntryNode ?? source.LocalNode;
-        if (!_scopes.TryGetValue(node, out var scope) && (await source.GetJournalsAsync([node])).TryGetValue(node, out var journal))
+        // Clients get a headless Service's endpoints from DNS, without traffic policies or hints.
+        var isHeadless = service.Addresses.IsEmpty;
+        var entersAtEndpoint = translation.Connection.EntersAtEndpoint(service.ExternalPolicy);
+        return ServiceRouting.Route(service.InternalPolicy, service.ExternalPolicy, translation.Connection, endpoints.ConvertAll(CandidateOf));
+
+        EndpointCandidate<EndpointPeriod> CandidateOf(EndpointPeriod endpoint)
         {
-            var excerpt = await JournalExcerpt.ReadAsync(ServiceHistory.Instance, journal, source.EndTime, source.Range.Until, source.Cancellation);
-            scope = _scopes[node] = excerpt.Events
-                .Aggregate(((ServiceState)excerpt.InitialState).Scope, (current, e) => ((ServicesChanged)e.Event).Scope ?? current);
+            var traits = (endpoint.State == EndpointState.Ready ? EndpointTraits.IsReady : 0)
+                | (isHeadless || entersAtEndpoint || OwnerOf(endpoint)?.Name == route.EntryNode ? EndpointTraits.IsLocal : 0)
+                | (isHeadless ? 0 : endpoint.Hints?.TraitsFor(translation.Node?.Value, translation.Zone) ?? 0);
+            return new(endpoint, traits, AcceptsRelays: IsPod(endpoint) && !masqueraded.Contains(endpoint.Address));
         }
-        return ServiceMasquerade.UsesKubeProxy(scope, IsNodePort, isFromPod: route.Client.Pod is not null);
     }
+
+    private bool IsPod(EndpointPeriod endpoint) => OwnerOf(endpoint)?.HasAddress(endpoint.Address) == false;
+
+    /// <returns>Null for the client's own address.</returns>
+    private IpAddress? AddressOf(SeenSource seen, ClientRoute route, EndpointPeriod endpoint, Translation translation, List<Attempt> recorded)
+    {
+        var isV6 = route.Source.IsV6;
+        var translated = recorded.FindLast(a => translation.Period.Contains(a.Time))?.Flow.TranslatedSource;
+        return seen switch
+        {
+            SeenSource.EntryGateway => NodeNamed(route.EntryNode ?? OwnerOf(endpoint)?.Name)?.GatewayOf(isV6) ?? translated,
+            SeenSource.ClientNode => FirstOfFamily(NodeNamed(route.Client.Node)?.Addresses ?? []),
+            SeenSource.EntryHost when IsPod(endpoint) => translated ?? FirstOfFamily(NodeEnds.SourcesTowardsPods(source, route.EntryNode)),
+            // kube-proxy can be set to masquerade every client.
+            SeenSource.Client when IsPod(endpoint) && translation.Connection.LegacyScope is not null => translated,
+            _ => null,
+        };
+
+        KnownNode? NodeNamed(NodeName? name) => source.Nodes.FirstOrDefault(node => node.Name == name);
+
+        IpAddress? FirstOfFamily(IEnumerable<IpAddress> addresses) => addresses.Where(a => a.IsV6 == isV6).Select(a => (IpAddress?)a).FirstOrDefault();
+    }
+
+    /// <param name="Node">The node that chooses the endpoint; null if it is not known.</param>
+    /// <param name="Zone">That node's zone.</param>
+    private sealed record Translation(Period Period, ServiceConnection Connection, NodeName? Node, string? Zone);
 }

@@ -33,7 +33,8 @@ public sealed record SliceRecord(
     public string Key => $"{Namespace}/{Name}";
 }
 
-public readonly record struct EndpointRecord(IpAddress Address, EndpointState State);
+/// <param name="Hints">Null if it has none, and in the records of earlier releases.</param>
+public readonly record struct EndpointRecord(IpAddress Address, EndpointState State, TopologyHints? Hints = null);
 
 [JsonConverter(typeof(JsonStringEnumConverter<EndpointState>))]
 public enum EndpointState : byte

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Text.Json.Serialization;
 using Fabric.FlowRecords;
 using Fabric.Messages;
+using Fabric.Services;
 
 namespace Fabric.Diagnosis;
 
@@ -24,9 +25,9 @@ public sealed record ServiceTimeline(DateTimeOffset? RecordedSince, ImmutableArr
 public sealed record ServiceVersion(Period Period, ServiceRecord Service);
 
 /// <param name="Port">Null if its EndpointSlice has no port.</param>
-public sealed record EndpointPeriod(Period Period, IpAddress Address, EndpointState State, PortRecord? Port);
+public sealed record EndpointPeriod(Period Period, IpAddress Address, EndpointState State, PortRecord? Port, TopologyHints? Hints = null);
 
-/// <summary>The nodes that record Services. In a large cluster they are few, because each watches all EndpointSlices.</summary>
+/// <summary>The nodes that record Services. In a large cluster they are few, because each journals all EndpointSlices.</summary>
 public static class ServiceRecorders
 {
     /// <summary>Beyond this number of nodes, only the first <see cref="MaxRecorders"/> by name record them.</summary>

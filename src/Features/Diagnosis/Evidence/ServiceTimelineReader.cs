@@ -53,7 +53,7 @@ internal static class ServiceTimelineReader
                 endpoints.Set(slice.Key, at, slice.Endpoints.SelectMany(_ => slice.Ports.DefaultIfEmpty(), (endpoint, port) => (endpoint, port)));
         }
         return new ServiceTimeline(since, [.. versions.All.Select(version => new ServiceVersion(version.Period, version.Value))],
-            [.. endpoints.All.Select(e => new EndpointPeriod(e.Period, e.Value.Item1.Address, e.Value.Item1.State, e.Value.Item2))],
+            [.. endpoints.All.Select(e => new EndpointPeriod(e.Period, e.Value.Item1.Address, e.Value.Item1.State, e.Value.Item2, e.Value.Item1.Hints))],
             [.. events.SelectMany(e => e.Event.Changes).Where(change => change.Object == $"Service {key}")], []);
     }
 

@@ -40,7 +40,7 @@ internal sealed class TeamEvidence(TeamScope team, TeamPeers contacts)
                        select new ServiceVersion(version.Period, new ServiceRecord(
                            service.Namespace, name, service.Addresses, [.. service.Ports.Select(PortOf)],
                            InternalPolicy: service.InternalPolicy, ExternalPolicy: service.ExternalPolicy, SourceRanges: service.SourceRanges));
-        var endpoints = timeline.Endpoints.Select(e => new EndpointPeriod(e.Period, e.Address, e.State, e.Port is null ? null : PortOf(e.Port)));
+        var endpoints = timeline.Endpoints.Select(e => new EndpointPeriod(e.Period, e.Address, e.State, e.Port is null ? null : PortOf(e.Port), e.Hints));
         return new ServiceTimeline(timeline.RecordedSince, [.. versions], [.. endpoints], [], []);
 
         PortRecord PortOf(PortRecord port) => new($"{portNames.IndexOf(port.Name)}", port.Protocol, port.Port, port.NodePort);

@@ -29,6 +29,7 @@ internal sealed class FlowResolver(NodeName node, ImmutableArray<Cidr> notMasque
 {
     // Masks for ct_mark.
     private static readonly uint s_fromGateway = 1u << ConntrackLayout.FromGateway.Offset, s_toService = 1u << ServiceLayout.CtToService.Offset;
+    private static readonly uint s_relayed = 1u << ServiceLayout.CtRelayed.Offset;
 
     /// <summary>Longer than the interval between two conntrack dumps of a long-lived connection.</summary>
     private static readonly TimeSpan s_natEntryLifetime = TimeSpan.FromMinutes(5);
@@ -37,8 +38,8 @@ internal sealed class FlowResolver(NodeName node, ImmutableArray<Cidr> notMasque
     private readonly FlowVerdicts _verdicts = new();
     private readonly Dictionary<(IpAddress, byte, ushort), DateTimeOffset> _translatedByHost = [];
 
-    /// <summary>Connections that the host masquerades towards a pod, as the bridge sees them. Only the host's entry has their client.</summary>
-    private readonly Dictionary<ConnectionTuple, DateTimeOffset> _masqueradedByHost = [];
+    /// <summary>Connections that the host translates to a pod, as the bridge sees them. Only the host's entry has the dialled address.</summary>
+    private readonly Dictionary<ConnectionTuple, DateTimeOffset> _forwardedByHost = [];
 
     private NodeSnapshot _snapshot = new(NodeState.Initial, ImmutableDictionary<(NetworkName?, IpAddress), TrafficEnd>.Empty, AuditedPolicies.None);
     private AddressMap _addresses = AddressMap.Of(NodeState.Initial, null);
@@ -62,19 +63,22 @@ internal sealed class FlowResolver(NodeName node, ImmutableArray<Cidr> notMasque
     }
 
     /// <summary>
-    /// Whether a flow has turned out to be only a connection's first leg, from a pod to kube-proxy's DNAT. The host's entry for it may be read after the
-    /// bridge's.
+    /// Whether a flow has turned out to be only a connection's first leg, from a pod to the host's DNAT, as for another proxy's Service. The host's
+    /// entry for it may be read after the bridge's.
     /// </summary>
     public bool IsTranslatedByHost(TrafficFlow flow) => flow.Verdict != TrafficVerdict.Denied && (flow.Service is null || !flow.HasEndpoint)
         && IsLocalPod(flow.Source) && _translatedByHost.ContainsKey((flow.Target.Address, flow.Protocol, flow.Port));
 
     /// <summary>
-    /// Removes what the host's conntrack entries already count. Of a leg from a pod to kube-proxy, only the failed attempts remain, which got no endpoint.
+    /// Removes what the host's conntrack entries already count. Of a leg from a pod to the host, only the failed attempts remain, which got no endpoint.
     /// </summary>
     /// <returns>Null if nothing remains.</returns>
     public TrafficRecord? WithoutTranslated(TrafficRecord record)
     {
-        if (record.Flow is { Service: null, Verdict: not TrafficVerdict.Denied } flow && _masqueradedByHost.ContainsKey(TupleOf(flow)))
+        // The same client may enter at this node and at others, whose connections never pass this host.
+        if (record.Flow.IsRelayed)
+            return record with { Flow = record.Flow with { IsRelayed = false } };
+        if (record.Flow is { Service: null, Verdict: not TrafficVerdict.Denied } flow && _forwardedByHost.ContainsKey(TupleOf(flow)))
             return null;
         if (record.Flow.Lookup is not null || !IsTranslatedByHost(record.Flow))
             return record;
@@ -86,7 +90,7 @@ internal sealed class FlowResolver(NodeName node, ImmutableArray<Cidr> notMasque
     public void RemoveExpired(DateTimeOffset now)
     {
         RemoveOld(_translatedByHost);
-        RemoveOld(_masqueradedByHost);
+        RemoveOld(_forwardedByHost);
 
         void RemoveOld<T>(Dictionary<T, DateTimeOffset> entries)
             where T : notnull
@@ -118,6 +122,7 @@ internal sealed class FlowResolver(NodeName node, ImmutableArray<Cidr> notMasque
                 : isDefault && bridge.ServiceCidrs?.Any(cidr => cidr.Contains(key.Target)) == true ? _frontends.Find(key.Target, key.Protocol, key.Port)
                 : _frontends.Find(key.Frontend),
             TranslatedSource = key.TranslatedSource ?? MasqueradeOf(key, flow, bridge),
+            IsRelayed = (key.Mark & s_relayed) != 0,
         };
         flow = flow with { OutboundSource = isDefault && key.DropDirection is null && flow.HasEndpoint ? OutboundSourceOf(flow) : null };
         return WithVerdicts(isDefault && IsLocalPod(flow.Source) ? _verdicts.WithDomain(flow) : flow, key, sum.Counts, from);
@@ -133,15 +138,14 @@ internal sealed class FlowResolver(NodeName node, ImmutableArray<Cidr> notMasque
                 _translatedByHost[(address, key.Protocol, port)] = sum.Last;
             if (flow.Target.Kind != TrafficEndKind.Pod)
                 return IsLocalPod(flow.Source) || IsHost(flow.Source) && !ServicePortal.Subnet(key.Target.IsV6).Contains(key.Target);
-            if (key.TranslatedSource is null && !IsHost(flow.Source))
-                return IsLocalPod(flow.Source);
-            _masqueradedByHost[TupleOf(flow) with { Source = key.TranslatedSource ?? key.Source }] = sum.Last;
+            if (key.TranslatedSource is not null || !IsLocalPod(flow.Source))
+                _forwardedByHost[TupleOf(flow) with { Source = key.TranslatedSource ?? key.Source }] = sum.Last;
             return true;
         }
         // The bridge has the host's connections to the pods of other address pools, and to the other addresses of its own Services.
         if (key.Zone == 0)
             return flow.Source.Kind != TrafficEndKind.Pod && flow.Target.Kind != TrafficEndKind.Pod && !IsServedByBridge(key, flow);
-        // The legs from the pod to kube-proxy, and from kube-proxy back to the bridge.
+        // The legs from the pod to the host's DNAT, and from there back to the bridge.
         var isHostLeg = IsLocalPod(flow.Source) && ((key.Mark & s_fromGateway) != 0
             || !key.IsUntranslated && _translatedByHost.ContainsKey((key.Target, key.Protocol, key.Port)));
         return (key.Mark & s_toService) == 0 && !isHostLeg
@@ -152,9 +156,12 @@ internal sealed class FlowResolver(NodeName node, ImmutableArray<Cidr> notMasque
     {
         // The target's policies see the address after the host's NAT.
         var arriving = key is { Zone: 0, TranslatedSource: { } masqueraded } && !flow.IsPolicyExempt ? flow with { Source = Find(from, masqueraded) } : flow;
+        // The source's policies see the dialled address if only the host translates it.
+        var leaving = key is { Zone: 0, OriginalTarget: var (address, port) } && !IsKnownFrontend(address, key.Protocol, port)
+            ? flow with { Target = Find(from, address), Port = port } : flow;
         flow = flow with
         {
-            Egress = Decide(flow, flow.Source, from, PolicyDirection.Egress),
+            Egress = Decide(leaving, flow.Source, from, PolicyDirection.Egress),
             Ingress = key.DropDirection == PolicyDirection.Egress ? null : Decide(arriving, flow.Target, flow.Network, PolicyDirection.Ingress),
         };
         if (key.DropDirection is not null || flow.Verdict != TrafficVerdict.Denied)
@@ -171,10 +178,16 @@ internal sealed class FlowResolver(NodeName node, ImmutableArray<Cidr> notMasque
     }
 
     /// <summary>The client's address after the bridge's SNAT, if any.</summary>
-    /// <remarks>The bridge gives an external client the gateway's address if the endpoint is a pod on another node.</remarks>
-    private IpAddress? MasqueradeOf(ConnectionKey key, TrafficFlow flow, BridgeEvent.BridgeConfigured bridge) =>
-        key.Zone == ServiceLayout.ServiceZone && flow.Source.Node != node && flow.Target.Kind == TrafficEndKind.Pod && flow.Target.Node != node
+    /// <remarks>It masquerades an external client towards a node that still runs an earlier release. Beside kube-proxy, the host's entry shows that.</remarks>
+    private IpAddress? MasqueradeOf(ConnectionKey key, TrafficFlow flow, BridgeEvent.BridgeConfigured bridge)
+    {
+        if (key.Zone != ServiceLayout.ServiceZone || flow.Source.Node == node || flow.Target is not { Kind: TrafficEndKind.Pod, Node: { } server })
+            return null;
+        var acceptsRelays = _snapshot.State.Tunnels.GetValueOrDefault(server)?.AcceptsRelays == true;
+        var external = new ServiceConnection(ServiceClient.External, DialledAddress.ExternalAddress);
+        return ServiceRouting.SourceOf(TrafficPolicy.Cluster, external, isLocal: server == node, acceptsRelays) == SeenSource.EntryGateway
             ? bridge.PodCidrs.Where(cidr => cidr.IsV6 == key.Source.IsV6).Select(cidr => (IpAddress?)GatewayEndpoint.GatewayOf(cidr)).FirstOrDefault() : null;
+    }
 
     private IpAddress? OutboundSourceOf(TrafficFlow flow) =>
         IsLocalPod(flow.Source) && flow.Target is { Kind: TrafficEndKind.External, Address: var target } && !notMasqueraded.Any(cidr => cidr.Contains(target))
@@ -186,7 +199,9 @@ internal sealed class FlowResolver(NodeName node, ImmutableArray<Cidr> notMasque
     private static bool IsOfSocket(ConnectionKey key) => key.Outcome is { } outcome && TrafficOutcomes.IsFromSocket(outcome);
 
     private bool IsServedByBridge(ConnectionKey key, TrafficFlow flow) => _snapshot.State.ProxyScope == ServiceScope.All
-        && flow.Target.Kind == TrafficEndKind.External && _frontends.Find(key.Target, key.Protocol, key.Port).Name is not null;
+        && flow.Target.Kind == TrafficEndKind.External && IsKnownFrontend(key.Target, key.Protocol, key.Port);
+
+    private bool IsKnownFrontend(IpAddress address, byte protocol, ushort port) => _frontends.Find(address, protocol, port).Name is not null;
 
     private bool IsHost(TrafficEnd end) => end.Kind == TrafficEndKind.Node && end.Node == node;
 

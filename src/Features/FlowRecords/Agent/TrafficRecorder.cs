@@ -146,10 +146,10 @@ internal sealed class TrafficRecorder : IAgentPart, IStatusSource, IConnectionRe
     public async Task<ConnectionsResult> ReadConnectionsAsync(Func<RecordedPod, bool>? podFilter, int limit, CancellationToken cancellationToken)
     {
         var (path, isOpen, dns, fault) = await CaptureAsync(cancellationToken);
-        var (now, live) = (_time.GetUtcNow(), new LiveAgentState(dns, HasServiceProxy: _state().ProxyScope != ServiceScope.Off));
+        var now = _time.GetUtcNow();
         try
         {
-            return await Task.Run(() => RecordedConnections.Read(path, _node, now, isOpen, podFilter, live, limit, cancellationToken), cancellationToken)
+            return await Task.Run(() => RecordedConnections.Read(path, _node, now, isOpen, podFilter, dns, limit, cancellationToken), cancellationToken)
                 with { Fault = fault };
         }
         catch (JournalException e)
@@ -234,7 +234,7 @@ internal sealed class TrafficRecorder : IAgentPart, IStatusSource, IConnectionRe
     {
         _flushedAt = _time.GetTimestamp();
         var now = _time.GetUtcNow();
-        // Hold back recent records without an endpoint: the next conntrack read may show which one kube-proxy chose.
+        // Hold back recent records without an endpoint: the next conntrack read may show which one the host chose.
         var pending = _pending.Values.Select(_resolver.WithoutTranslated).OfType<TrafficRecord>()
             .ToLookup(record => isLast || record.Flow.HasEndpoint || record.Flow.Verdict == TrafficVerdict.Denied || now - record.First > 2 * s_idleInterval);
         var (records, losses) = (await _namer.ResolveNamesAsync(_node, [.. pending[true]], cancellationToken), _sums.TakeLosses());

@@ -36,6 +36,8 @@ internal sealed record PolicySuggestion(ImmutableArray<JsonObject> Policies, Imm
                 notes.Add($"denied traffic is omitted. To record what the workloads need, first switch to audit mode: {AuditCommand(ns)}");
             else if (side.Flow.Network is { } network)
                 notes.Add($"traffic on the virtual network {network} is omitted: it needs a MultiNetworkPolicy");
+            else if (side.IsClientUnknown)
+                notes.Add($"clients of {side.Pod.WorkloadName} at {side.Flow.PortName} that an earlier release recorded only as a node are omitted");
             else if (!side.Flow.HasEndpoint)
                 notes.Add($"connections of {side.Pod.WorkloadName} to the Service {side.Flow.Service} that reached no endpoint are omitted");
             else if (selectors.LabelsOf(side.Pod) is not { } labels)
@@ -66,29 +68,12 @@ internal sealed record PolicySuggestion(ImmutableArray<JsonObject> Policies, Imm
 
     private static IEnumerable<PodFlow> PodFlowsOf(TrafficFlow flow, ServiceTranslation translation)
     {
-        var egress = new PodFlow(flow.Source, flow.Target, PolicyDirection.Egress, flow);
-        yield return egress;
-        // With kube-proxy, and at another node's node port, egress rules see the requested address.
-        if (flow.HasEndpoint && translation.IsToExternalAddress(flow) && !HasDomainName(egress))
-        {
-            var requested = new TrafficEnd(flow.RequestedAddress, TrafficEndKind.External);
-            yield return egress with { Peer = requested, Flow = flow with { Target = requested, Port = flow.Service!.Port, Service = null } };
-        }
+        yield return new PodFlow(flow.Source, flow.Target, PolicyDirection.Egress, flow);
         var ingress = new PodFlow(flow.Target, flow.Source, PolicyDirection.Ingress, flow);
-        if (!translation.Gateways.Contains(flow.Source.Address))
-            yield return ingress;
-        // Hairpin traffic: a pod reaches itself through its own Service, with or without SNAT.
-        if (flow.Source.Address == flow.Target.Address)
-            yield break;
-        if (!translation.MayMasquerade(flow))
-        {
-            if (flow.TranslatedSource is { } translated)
-                yield return ingress with { Peer = new TrafficEnd(translated, TrafficEndKind.External) };
-            yield break;
-        }
-        // Policies see a masqueraded client as the node that it came through, and next time that may be any node.
-        foreach (var gateway in translation.Gateways.Where(address => address.IsV6 == flow.Source.Address.IsV6))
-            yield return ingress with { Peer = new TrafficEnd(gateway, TrafficEndKind.External), IsMasqueraded = true };
+        var seen = translation.SeenSourceOf(flow);
+        yield return seen is null ? ingress with { IsClientUnknown = true } : ingress;
+        if (seen is { } address && address != flow.Source.Address)
+            yield return ingress with { Peer = new TrafficEnd(address, TrafficEndKind.External) };
     }
 
     private static string NameOf(IEnumerable<PodFlow> workload, HashSet<string> taken)
@@ -105,18 +90,16 @@ internal sealed record PolicySuggestion(ImmutableArray<JsonObject> Policies, Imm
         var annotations = new JsonObject();
         if (isAudited)
             annotations[Fabric.Policy.PolicyReader.Audit] = "true";
-        if (DomainsOf(workload.Where(s => IsDomainOnly(s) || s.Flow.Service is not null && HasDomainName(s)), note => notes.Add($"{name}: {note}"))
-            is { Length: > 0 } domains)
+        if (DomainsOf(workload.Where(HasDomainName), note => notes.Add($"{name}: {note}")) is { Length: > 0 } domains)
             annotations[Fabric.Policy.PolicyReader.EgressDomains] = domains;
         if (annotations.Count > 0)
             metadata["annotations"] = annotations;
         var spec = new JsonObject { ["podSelector"] = Select(ns, workload.Key), ["policyTypes"] = new JsonArray("Ingress", "Egress") };
-        // A pod can always reach its own node and itself, and its node can always reach it.
-        var needed = workload.Where(s => !(s.Peer.Kind == TrafficEndKind.Node && s.Peer.Node == s.Pod.Node && s.Flow.Service is null)
-            && s.Peer.Address != s.Pod.Address).ToList();
+        // A pod can always reach itself, and its node can always reach it.
+        var needed = workload.Where(s => !(s.Flow.IsPolicyExempt && s.Flow.Service is null) && s.Peer.Address != s.Pod.Address).ToList();
         foreach (var side in needed.Where(s => s is { Flow.Port: 0, IsIcmp: false }))
             notes.Add($"{name}: {side.Flow.PortName} with {side.Peer.WorkloadName} is omitted, because only a rule for all ports would allow it");
-        var byKind = needed.Where(s => (s.Flow.Port > 0 || s.IsIcmp) && !IsDomainOnly(s)).ToLookup(s => s.IsIcmp || s.HostField is not null);
+        var byKind = needed.Where(s => (s.Flow.Port > 0 || s.IsIcmp) && !HasDomainName(s)).ToLookup(s => s.IsIcmp || s.HostField is not null);
         if (byKind[true].Any())
         {
             var additions = new JsonObject { ["podSelector"] = Select(ns, workload.Key), ["isolate"] = new JsonArray() };
@@ -134,14 +117,10 @@ internal sealed record PolicySuggestion(ImmutableArray<JsonObject> Policies, Imm
         JsonObject Select(string inNamespace, string labels) => selectors.Select(inNamespace, labels, note => notes.Add(note));
     }
 
-    /// <summary>
-    /// Whether the peer is allowed by domain name only. A Service gets both a rule for its recorded endpoints and its domain name, which covers the
-    /// others.
-    /// </summary>
-    private static bool IsDomainOnly(PodFlow side) => side is { Flow.Service: null, Peer.Kind: TrafficEndKind.External } && HasDomainName(side);
-
+    /// <summary>Whether the peer is allowed by its domain name. A name opens nothing in the cluster, and no endpoint of a Service.</summary>
     private static bool HasDomainName(PodFlow side) =>
-        side is { Direction: PolicyDirection.Egress, Flow.Port: > 0, IsToApiServer: false } && side.Peer.QueriedNames.Any(DomainPattern.IsName);
+        side is { Direction: PolicyDirection.Egress, Flow: { Port: > 0, Service: null }, Peer.Kind: TrafficEndKind.External, IsToApiServer: false }
+        && side.Peer.QueriedNames.Any(DomainPattern.IsName);
 
     /// <summary>The value of the annotation that allows domain names.</summary>
     private static string DomainsOf(IEnumerable<PodFlow> sides, Action<string> note)
@@ -152,7 +131,7 @@ internal sealed record PolicySuggestion(ImmutableArray<JsonObject> Policies, Imm
             var names = side.Peer.QueriedNames.Where(DomainPattern.IsName).Order(StringComparer.Ordinal).ToArray();
             if (names.Length > 1)
                 note($"{string.Join(", ", names)} share an address, so each is allowed on all its recorded ports. Remove what is not needed");
-            entries.UnionWith(names.Select(name => PolicyRemedy.DomainEntry(name, side.Flow.Protocol, side.Flow.Service?.Port ?? side.Flow.Port)));
+            entries.UnionWith(names.Select(name => PolicyRemedy.DomainEntry(name, side.Flow.Protocol, side.Flow.Port)));
         }
 
         return string.Join(", ", entries);
@@ -196,16 +175,7 @@ internal sealed record PolicySuggestion(ImmutableArray<JsonObject> Policies, Imm
         var areAggregated = addresses.Any(address => address.Bits == 0);
         var (isIngress, areMany) = (sides[0].Direction == PolicyDirection.Ingress, areAggregated || addresses.Length > AddressWarningThreshold);
         var isPublic = isIngress && (areAggregated || addresses.Length > MaxAddresses);
-        if (sides.Where(side => side.IsMasqueraded).ToArray() is [_, ..] masqueraded)
-        {
-            var remedy = masqueraded.All(side => side.Flow.Source.Kind == TrafficEndKind.Pod)
-                ? "All such clients in the flow records are pods. If they use the ClusterIP instead, a policy can select them"
-                : "With externalTrafficPolicy: Local, a policy can name the clients";
-            note($"{sides[0].Flow.PortName} is open to every client of a node port or load balancer, because nodes masquerade them. The rule allows "
-                + (isPublic ? "all addresses" : "the current nodes, and must be extended for a new one")
-                + $". {remedy}");
-        }
-        else if (isPublic)
+        if (isPublic)
         {
             note($"{sides[0].Flow.PortName} is open to all addresses, because its clients are too many to list");
         }
@@ -226,8 +196,10 @@ internal sealed record PolicySuggestion(ImmutableArray<JsonObject> Policies, Imm
         new() { ["protocol"] = PolicyRemedy.ProtocolName(port.Protocol), [port.IsIcmp ? "type" : "port"] = (int)port.PortOrType };
 
     /// <summary>A flow from the perspective of one of its pods.</summary>
-    private sealed record PodFlow(TrafficEnd Pod, TrafficEnd Peer, PolicyDirection Direction, TrafficFlow Flow, bool IsMasqueraded = false)
+    private sealed record PodFlow(TrafficEnd Pod, TrafficEnd Peer, PolicyDirection Direction, TrafficFlow Flow)
     {
+        public bool IsClientUnknown { get; init; }
+
         public bool IsToApiServer { get; init; }
 
         public bool IsIcmp => Flow.Protocol is PortRange.Icmp or PortRange.Icmpv6;

@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using System.CommandLine;
 using Fabric.CommandLine;
 using Fabric.CommandLine.Commands;
@@ -6,7 +5,6 @@ using Fabric.CommandLine.Output;
 using Fabric.CommandLine.Sources;
 using Fabric.Messages;
 using Fabric.Policy;
-using Fabric.Services;
 
 namespace Fabric.FlowRecords;
 
@@ -46,13 +44,7 @@ internal sealed class SuggestCommand(CommonOptions common)
         var (_, members) = await agent.GetAsync(AdminPaths.Members, AdminJson.Default.MembersResult, cancellationToken);
         var nodes = await QueryNodesAsync(agent, members, cancellationToken);
         var gateways = members.Members.Where(m => !m.IsFormer).SelectMany(m => m.PodCidrs).Where(cidr => cidr.Size > 2).Select(cidr => cidr.At(1));
-        var translation = new ServiceTranslation([.. gateways])
-        {
-            ServiceCidrs = [.. nodes.SelectMany(node => node.ServiceCidrs ?? []).Distinct()],
-            ClusterPolicyServices = traffic.Records.Any(record => record.Flow is { Source.Kind: TrafficEndKind.External, Service: not null })
-                ? await ClusterWideServicesAsync(agent, cancellationToken)
-                : [],
-        };
+        var translation = new ServiceTranslation([.. gateways]) { ServiceCidrs = [.. nodes.SelectMany(node => node.ServiceCidrs ?? []).Distinct()] };
         var pods = nodes.SelectMany(node => node.Pods).Where(pod => common.Team is not { } team || pod.Namespace == ns && pod.First >= team.Since);
         var suggestion = PolicySuggestion.Of(traffic.Records, ns, parsed.GetValue(_audit), pods, translation, isForTeam: common.Team is not null);
         await ObserveCommand.WarnAsync(traffic);
@@ -67,12 +59,6 @@ internal sealed class SuggestCommand(CommonOptions common)
         await using var output = StdoutStream.Buffered();
         output.WriteDocument(ManifestText.Format(suggestion.Policies, common.IsJson(parsed)));
         return traffic.Unresponsive.IsEmpty ? ExitCode.Ok : ExitCode.Unreachable;
-    }
-
-    private static async Task<ImmutableHashSet<string>> ClusterWideServicesAsync(AgentClient agent, CancellationToken cancellationToken)
-    {
-        var (_, services) = await agent.GetAsync(ServicesFeature.Path, ServiceResultJson.Default.ServicesResult, cancellationToken);
-        return [.. services.Frontends.Where(f => f.ExternalTrafficPolicy == TrafficPolicy.Cluster).Select(f => $"{f.Namespace}/{f.Name}")];
     }
 
     /// <summary>Fetches each node's pods of the last day, with their labels, and its Service CIDRs. An agent that does not watch policies lacks them.</summary>

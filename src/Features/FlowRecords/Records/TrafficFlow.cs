@@ -23,8 +23,13 @@ public sealed record TrafficFlow(TrafficEnd Source, TrafficEnd Target, byte Prot
     /// <summary>Set in the records of DNS errors. Their target is the resolver as the pod addressed it, and they count no connections.</summary>
     public FailedLookup? Lookup { get; init; }
 
-    /// <summary>The source address that the endpoint sees, if a node has masqueraded the client of a Service.</summary>
+    /// <summary>The source address that the endpoint sees, if that is not the client's own.</summary>
+    /// <remarks>A node's own connections to Services have one. So have the clients that an earlier release masqueraded.</remarks>
     public IpAddress? TranslatedSource { get; init; }
+
+    /// <summary>Whether another node relayed the client to this one. It is known only until the record is stored.</summary>
+    [JsonIgnore]
+    public bool IsRelayed { get; init; }
 
     /// <summary>The egress IP with which the connection leaves the cluster; null if it has none.</summary>
     [JsonPropertyName(OutboundSourceName.Json)]
@@ -46,10 +51,9 @@ public sealed record TrafficFlow(TrafficEnd Source, TrafficEnd Target, byte Prot
     [JsonIgnore]
     public bool HasEndpoint => Service?.Address != Target.Address || Service.Port != Port;
 
-    /// <summary>Whether policies don't apply: between a pod and its own node, or itself.</summary>
+    /// <summary>Whether policies don't apply: from a node to itself or its own pods, and from a pod to itself.</summary>
     [JsonIgnore]
-    public bool IsPolicyExempt => Source.Address == Target.Address
-        || Source.Node == Target.Node && (Source.Kind, Target.Kind) is not (TrafficEndKind.Pod, TrafficEndKind.Pod);
+    public bool IsPolicyExempt => Source.Address == Target.Address || Source.Node == Target.Node && Source.Kind != TrafficEndKind.Pod;
 
     /// <summary><c>tcp</c>, <c>icmp</c>, or the number of an uncommon protocol.</summary>
     [JsonIgnore]

@@ -10,10 +10,10 @@ public static class RecordedConnections
 {
     /// <param name="isOpen">Whether a flow has a connection now.</param>
     /// <param name="podFilter">Selects the pods whose connections are wanted; null for all.</param>
-    /// <param name="live">Null without a running agent.</param>
+    /// <param name="dns">Null without a running agent.</param>
     /// <exception cref="Actors.JournalException">The file is missing, damaged, or has a newer format.</exception>
     public static ConnectionsResult Read(string path, NodeName node, DateTimeOffset now, Func<TrafficFlow, bool> isOpen, Func<RecordedPod, bool>? podFilter,
-        LiveAgentState? live, int limit, CancellationToken cancellationToken)
+        DnsIndex? dns, int limit, CancellationToken cancellationToken)
     {
         var since = now - ConnectionsResult.Period;
         var traffic = TrafficReader.Read(path, node, new TrafficQuery(since, null, TrafficFilter.All) { Limit = TrafficQuery.MaxLimit }, cancellationToken);
@@ -27,14 +27,13 @@ public static class RecordedConnections
             where podIps is null || podIps.Contains(connection.Source) || podIps.Contains(connection.Target)
             group record by (record.Flow.Network, Connection: connection) into rows
             let key = rows.Key.Connection
-            let named = FlowsWithDomains([.. rows], isOpen, live?.Dns)
+            let named = FlowsWithDomains([.. rows], isOpen, dns)
             select new RecordedConnection(rows.Key.Network, key.Source, key.Target, key.Protocol, key.Port,
                 rows.Min(r => r.First), rows.Max(r => r.Last), rows.Any(r => isOpen(r.Flow)))
             {
                 Domains = named.Length > 0 ? [.. named.SelectMany(flow => flow.Target.Domains).Distinct()] : null,
                 QueriedNames = named.SelectMany(flow => flow.Target.QueriedNames).Distinct().ToImmutableArray() is { Length: > 1 } names ? names : null,
                 ResolvedAddress = named.Select(flow => flow.Service?.Address).FirstOrDefault(address => address is not null),
-                HostServices = live is { HasServiceProxy: false } ? ServicesOf(rows.Select(r => r.Flow), key) : null,
             } into seen
             orderby seen.Open descending, seen.Last descending
             select seen).ToList();
@@ -44,14 +43,6 @@ public static class RecordedConnections
 
     /// <summary>A pod's key in the file. A later pod may have the same name, so the addresses are part of the key.</summary>
     public static string KeyOf(RecordedPod pod) => $"{pod.Namespace}/{pod.Name} {string.Join(',', pod.Addresses)}";
-
-    private static ImmutableArray<PolicyPeer>? ServicesOf(IEnumerable<TrafficFlow> flows, ConnectionTuple connection)
-    {
-        var services = flows.Where(flow => flow.RequestedAddress != connection.Target && flow.Source.Address == connection.Source)
-            .Select(flow => new PolicyPeer(new Cidr(flow.RequestedAddress, flow.RequestedAddress.Width), new PortRange(flow.Protocol, flow.Service!.Port)))
-            .Distinct().ToImmutableArray();
-        return services.IsEmpty ? null : services;
-    }
 
     /// <summary>The flows that supply a connection's domain names.</summary>
     /// <remarks>Only the DNS answers of the address's current pod keep an open connection allowed. The records may also include earlier pods.</remarks>
@@ -111,8 +102,3 @@ public static class RecordedConnections
         ];
     }
 }
-
-/// <summary>The running agent's state that the stored records lack.</summary>
-/// <param name="Dns">The pods' current DNS answers. A new rule would match all of them, including those newer than a flow record.</param>
-/// <param name="HasServiceProxy">Whether the bridge translates the pods' connections to Services. Otherwise policies also see the Service's address.</param>
-public sealed record LiveAgentState(DnsIndex Dns, bool HasServiceProxy);

@@ -28,8 +28,14 @@ public static class TrafficMerge
         if (records.Length == 1)
             return records;
         // A connection that the source's node denied never reached the other node.
-        var ends = records.ToLookup(r => r.Flow.Lookup is not null ? Side.Unpaired : r.Node == r.Flow.Target.Node ? Side.Target
-            : r.Flow.Verdict == TrafficVerdict.Denied ? Side.Unpaired : Side.Source);
+        // One that the target's node translated came through no other node.
+        var ends = records.ToLookup(r => r.Flow switch
+        {
+            { Lookup: not null } => Side.Unpaired,
+            _ when r.Node == r.Flow.Target.Node => r.Flow.Service is null ? Side.Target : Side.Unpaired,
+            { Verdict: TrafficVerdict.Denied } => Side.Unpaired,
+            _ => Side.Source,
+        });
         var pairs = ends[Side.Source].ToLookup(s => ends[Side.Target].Where(t => AreSame(s, t)).Select(PodPairKey).FirstOrDefault());
         return ends[Side.Unpaired].Concat(pairs[null]).Concat(ends[Side.Target].GroupBy(PodPairKey).SelectMany(t => Join([.. pairs[t.Key]], [.. t])));
 

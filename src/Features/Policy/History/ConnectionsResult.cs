@@ -45,9 +45,6 @@ public sealed record RecordedConnection(
 
     /// <summary>The LoadBalancer IP that <see cref="Domains"/> resolved to, if the target is one of its endpoints.</summary>
     public IpAddress? ResolvedAddress { get; init; }
-
-    /// <summary>The Services' addresses and ports that the host translated to the target; null if there are none.</summary>
-    public ImmutableArray<PolicyPeer>? HostServices { get; init; }
 }
 
 /// <summary>A pod as policies saw it, and the time during which it existed.</summary>

@@ -50,6 +50,9 @@ internal sealed class ServiceFollower : IAgentPart, IStatusSource
     private SharedInformer<ServiceObject, ServiceDefinition>? _objects;
     private SharedInformer<EndpointSliceObject, SliceDefinition>? _slices;
 
+    /// <summary>The zone for which the EndpointSlices are read.</summary>
+    private string? _zone;
+
     /// <summary>Whether the last pass has left Services of its batch to the next one.</summary>
     private bool _isInBatch;
 
@@ -77,7 +80,7 @@ internal sealed class ServiceFollower : IAgentPart, IStatusSource
     public async Task LoadAsync(CancellationToken cancellationToken)
     {
         _journal = await _openJournal(cancellationToken);
-        _projection.SetSlice(_journal.State.With(_options.Services, _journal.State.HasSynced));
+        _projection.SetSlice(_journal.State.With(_options.Services, _journal.State.HasSynced).With(ProfileIn(_journal.State.Profile?.Zone)));
     }
 
     public ServiceProxyStatus GetStatus() =>
@@ -106,6 +109,8 @@ internal sealed class ServiceFollower : IAgentPart, IStatusSource
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         await using var _ = _journal;
+        // The scope and the profile may be new even if no Service has changed.
+        _writes.AddAfter(JournalInterval);
         try
         {
             await TaskGroup.RunAsync(token =>
@@ -120,7 +125,9 @@ internal sealed class ServiceFollower : IAgentPart, IStatusSource
         }
     }
 
-    private static string? ZoneOf(NodeObject? node) => node?.Metadata.Labels?.GetValueOrDefault("topology.kubernetes.io/zone");
+    private static string? ZoneOf(NodeObject? node) => node?.Metadata.Labels?.GetValueOrDefault(TopologyHints.ZoneLabel);
+
+    private static ProxyProfile ProfileIn(string? zone) => new(KeepsClients: true, zone);
 
     /// <summary>Watches Services and EndpointSlices, and relists them if the node moves to another zone, which is rare.</summary>
     private async Task FollowAsync(CancellationToken cancellationToken)
@@ -128,7 +135,7 @@ internal sealed class ServiceFollower : IAgentPart, IStatusSource
         await _ownNode.Changed.UntilAsync(() => _ownNode.Current is not null, ZoneTimeout, _time, cancellationToken);
         while (true)
         {
-            var zone = ZoneOf(_ownNode.Current);
+            var zone = _zone = ZoneOf(_ownNode.Current);
             var services = _services = new ServiceTable(_projection.State.Services);
             var reader = new EndpointSliceReader(_options.NodeName.Value, zone);
             _objects = new(_watches.Services, ServiceObjectReader.Read)
@@ -154,13 +161,14 @@ internal sealed class ServiceFollower : IAgentPart, IStatusSource
 
     private WorkResult Update()
     {
-        if (_objects?.HasSynced != true || _slices?.HasSynced != true || !_services.HasChanged && _projection.State.Services.HasSynced)
+        var isCurrent = !_services.HasChanged && _projection.State.Services is { HasSynced: true } known && known.Profile?.Zone == _zone;
+        if (_objects?.HasSynced != true || _slices?.HasSynced != true || isCurrent)
             return WorkResult.Done;
         if (!_isInBatch && _pacer.Remaining is { Ticks: > 0 } pause)
             return WorkResult.ContinueAfter(pause);
         var (began, before, wasMerged) = (_time.GetTimestamp(), _projection.State.Services, _isInBatch || _services.ChangedCount > 1);
         var state = _services.Update(before, ServicesPerBatch, _causes);
-        state = state.With(_options.Services, state.HasSynced || !_services.HasChanged);
+        state = state.With(_options.Services, state.HasSynced || !_services.HasChanged).With(ProfileIn(_zone));
         _isInBatch = _services.HasChanged;
         _faults.Wake();
         if (!ReferenceEquals(state, before))

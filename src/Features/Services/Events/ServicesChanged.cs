@@ -20,6 +20,10 @@ public sealed record ServicesChanged(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public ServiceScope? Scope { get; init; }
 
+    /// <summary>Null if unchanged. An event with a <see cref="Scope"/> repeats it, because a release without this field may have run in between.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public ProxyProfile? Profile { get; init; }
+
     /// <summary>True once all the cluster's Services have been read and recorded; false when the agent stops watching them; null if unchanged.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     [JsonPropertyName("areRead")]
@@ -38,7 +42,8 @@ public sealed record ServicesChanged(
     public IEnumerable<uint> FrontendIds => Frontends.Select(f => f.Id).Concat(Endpoints.Select(change => change.Id)).Concat(Removed);
 
     [JsonIgnore]
-    public bool IsEmpty => Scope is null && HasSynced is null && HostPorts is null && Frontends.IsEmpty && Removed.IsEmpty && Endpoints.IsEmpty;
+    public bool IsEmpty =>
+        Scope is null && Profile is null && HasSynced is null && HostPorts is null && Frontends.IsEmpty && Removed.IsEmpty && Endpoints.IsEmpty;
 
     public string Describe() => Reason;
 

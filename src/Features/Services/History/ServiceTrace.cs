@@ -11,16 +11,21 @@ internal sealed class ServiceTrace : ITraceStep, IDryRunSource
     private const string KubeProxyWarning =
         "The trace ends at kube-proxy, so the endpoints' policies are not checked. Trace to one of the Service's pods, or ask fabric why.";
 
-    public Destination Resolve(Destination destination, ImmutableArray<PastNode> nodes, PacketQuery query) =>
-        TracedService.Find(nodes, query, destination) is not { } service ? destination : destination with
-        {
-            Findings = destination.Findings.Add(service), Fault = service.Fault, Journal = ServiceHistory.Instance,
-            Endpoints = service.Endpoints.Select(endpoint => service.QueryToEndpoint(endpoint, query)),
-        };
+    public Destination Resolve(Destination destination, ImmutableArray<PastNode> nodes, PacketQuery query)
+    {
+        if (TracedService.Find(nodes, query, destination) is { } service)
+            return Translated(service, service.QueriesToEndpoints(query)) with { Fault = service.Fault };
+        return destination.Findings.IsEmpty && TracedHostPort.Find(nodes, query) is { } hostPort
+            ? Translated(hostPort, [hostPort.QueryToEndpoint(query)])
+            : destination;
+
+        Destination Translated(object finding, IEnumerable<PacketQuery> endpoints) =>
+            destination with { Findings = destination.Findings.Add(finding), Journal = ServiceHistory.Instance, Endpoints = endpoints };
+    }
 
     public TraceResult AddTo(TraceResult result, Exchange exchange) => IsLeftToKubeProxy(exchange)
         ? result with { IsIncomplete = true, Warnings = result.Warnings.Add(KubeProxyWarning) }
-        : result with { Service = exchange.Service?.ToString() };
+        : result with { Service = exchange.Service?.ToString() ?? exchange.Destination.Find<TracedHostPort>()?.ToString() };
 
     public CauseChain? CauseOf(VerdictFlip flip) => flip.Event.Event is ServicesChanged change ? ServiceCauses.Of(flip, change) : null;
 
@@ -28,8 +33,13 @@ internal sealed class ServiceTrace : ITraceStep, IDryRunSource
         : "make one of its pods ready, or see what its EndpointSlices say: "
             + $"kubectl get endpointslices --namespace {service.Namespace} --selector kubernetes.io/service-name={service.Name} --output yaml";
 
-    public bool IsAffectedBy(IEvent e, PastNode before, PastNode after, Exchange last, PacketQuery query) =>
-        e is ServicesChanged change && TracedService.IsChangedBy(change, last.Service, query);
+    public bool IsAffectedBy(IEvent e, PastNode before, PastNode after, Exchange last, PacketQuery query) => e switch
+    {
+        ServicesChanged change => TracedService.IsChangedBy(change, last.Service, query),
+        // A peer publishes its host ports with its tunnel.
+        TunnelEvent.TunnelOpened => query.Port is not null && DialledNode.Find(after.State, query.Target.Address, isFromPod: true) is { Peer: not null },
+        _ => false,
+    };
 
     /// <summary>The packets that a dry run checks: one from a local pod of each IP family to each Service port's ClusterIP.</summary>
     public IEnumerable<PacketQuery> PacketsOf(NodeState state, string stateDirectory)

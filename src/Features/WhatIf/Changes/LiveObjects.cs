@@ -4,6 +4,7 @@ using System.Text.Json.Serialization;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 using Fabric.Policy;
+using Fabric.Services;
 
 namespace Fabric.WhatIf;
 
@@ -16,6 +17,8 @@ public sealed class LiveObjects
 
     /// <summary>The endpoints of a Service with a selector are derived from the pods.</summary>
     private static readonly ObjectQuery s_manualSlices = new(LabelSelector: "endpointslice.kubernetes.io/managed-by!=endpointslice-controller.k8s.io");
+
+    private readonly HashSet<ObjectId> _automaticallyHinted = [];
 
     internal LiveObjects()
     {
@@ -31,6 +34,9 @@ public sealed class LiveObjects
 
     /// <summary>The virtual networks of the NetworkAttachmentDefinitions, by <c>namespace/name</c>.</summary>
     public Dictionary<string, NetworkName?> Attachments { get; } = [];
+
+    /// <summary>The hints of the endpoints of Services with automatic hints, by Service and address. They can't be derived from the pods.</summary>
+    public Dictionary<(ObjectId, IpAddress), TopologyHints> AssignedHints { get; } = [];
 
     public List<NodeObject> Nodes { get; } = [];
 
@@ -52,6 +58,8 @@ public sealed class LiveObjects
             await TryAsync(async () => live.Add(pod, await api.GetAsync(ResourceOf(pod), id.Namespace, id.Name, cancellationToken), named));
         await TryAsync(() => ForEachAsync(AttachmentObject.Resource, ObjectQuery.All, o => live.Attachments[$"{ObjectKey.Of(o)}"] = o.ParseNetwork()));
         await ForEachAsync(NodeObject.Resource, ObjectQuery.All, live.Nodes.Add);
+        if (live._automaticallyHinted.Count > 0)
+            await ForEachAsync(EndpointSliceObject.Resource, ObjectQuery.All, live.AddHints);
         return live;
 
         async Task ForEachAsync<T>(ResourceKind<T> resource, ObjectQuery query, Action<T> add)
@@ -61,6 +69,10 @@ public sealed class LiveObjects
                 add(item);
         }
     }
+
+    /// <summary>Whether the controller spreads the hints by the zones' CPUs. The annotation takes precedence over <c>trafficDistribution</c>.</summary>
+    public static bool HasAutomaticHints(ObjectMeta service) => (service.Annotations?.GetValueOrDefault("service.kubernetes.io/topology-aware-hints")
+        ?? service.Annotations?.GetValueOrDefault("service.kubernetes.io/topology-mode")) is "Auto" or "auto";
 
     private static ResourceKind<RawObject> ResourceOf(EvaluatedKind kind) =>
         new(kind.Group, kind.Version, kind.Name, kind.Plural, kind.IsNamespaced, RawObjectJson.Default.RawObject);
@@ -80,9 +92,22 @@ public sealed class LiveObjects
         }
     }
 
+    private void AddHints(EndpointSliceObject slice)
+    {
+        var name = slice.Metadata.Labels?.GetValueOrDefault(EndpointSliceObject.ServiceNameLabel) ?? "";
+        var service = new ObjectId(EvaluatedKind.Service, slice.Metadata.Namespace, name);
+        foreach (var endpoint in _automaticallyHinted.Contains(service) ? slice.Endpoints ?? [] : [])
+        {
+            if (IpAddress.ParseOrNull(endpoint.Addresses?.FirstOrDefault()) is { } address && TopologyHints.Of(endpoint) is { } hints)
+                AssignedHints[(service, address)] = hints;
+        }
+    }
+
     private void Add(EvaluatedKind kind, RawObject raw, ImmutableHashSet<ObjectId> named)
     {
         var id = new ObjectId(kind.Name, raw.Metadata.Namespace, raw.Metadata.Name!);
+        if (kind.Role == KindRole.Service && HasAutomaticHints(raw.Metadata))
+            _automaticallyHinted.Add(id);
         var whole = raw with { ApiVersion = kind.ApiVersion, Kind = kind.Name };
         Objects[id] = ObjectPruner.Prune(kind, JsonSerializer.SerializeToElement(whole, RawObjectJson.Default.RawObject));
         if (!named.Contains(id) || raw.Metadata.Annotations?.GetValueOrDefault(LastAppliedAnnotation) is not { } lastApplied)

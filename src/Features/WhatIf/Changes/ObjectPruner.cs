@@ -46,7 +46,7 @@ public static class ObjectPruner
     {
         KindRole.Namespace => s_object,
         KindRole.Service => s_object.With("spec", s_serviceSpec).With("status", Keep("loadBalancer")),
-        KindRole.EndpointSlice => s_object.With("ports", Keep("name", "port", "protocol")).With("endpoints", Keep("addresses")),
+        KindRole.EndpointSlice => s_object.With("ports", Keep("name", "port", "protocol")).With("endpoints", Keep("addresses", "hints")),
         KindRole.Workload => s_object.With("spec", kind.Name == EvaluatedKind.Pod ? s_podSpec : s_workloadSpec),
         KindRole.EgressAddress => s_object.With("spec", s_whole).With("status", Keep("addresses")),
         _ => s_object.With("spec", s_whole),

@@ -16,7 +16,7 @@ public sealed class NodeAddressRemedyTests : WorkloadIncidentTestBase
     [InlineData("172.30.0.1", "tcp/80", null, "replace the Service's port 80 with the target port 5432")]
     [InlineData("172.30.0.1", "tcp/5432", "web", Block)]
     [InlineData("10.244.1.1", "tcp/5432", "web", Block)]
-    [InlineData("10.244.1.11", "tcp/5432", "web", "masqueradeAll")]
+    [InlineData("10.244.1.11", "tcp/5432", "web", "Upgrade all nodes")]
     public async Task It_is_what_the_rule_lacks(string client, string allowedPort, string? allowedPeers, string remedy)
     {
         RecordLabels(NodeB, Flow.Target);

@@ -27,10 +27,8 @@ public sealed partial class RemedyCommandTests(RemedyCluster cluster) : Workload
     private static readonly Dictionary<string, (string Command, Func<RemedyCommandTests, Task<string[]>> Arrange)> s_incidents = new()
     {
         ["denied pod"] = ("kubectl apply", t => t.DenyAsync(DbService, s_viaService)),
-        ["denied host"] = ("kubectl apply", t => t.DenyMasqueradedAsync(t.NodeA.Vtep)),
-        ["denied external client of a ClusterIP"] = ("kubectl apply", t => t.DenyMasqueradedAsync(IpAddress.Parse(Outsider))),
-        ["denied client of a node port"] = ("/spec/externalTrafficPolicy", t => t.DenyAsync(s_nodePort, t.ViaNodePort)),
-        ["rule with the Service's port"] = ("kubectl edit networkpolicy", t => t.DenyMasqueradedAsync(t.NodeA.Vtep, Allow("tcp/80"))),
+        ["denied host"] = ("kubectl apply", t => t.DenyHostAsync()),
+        ["rule with the Service's port"] = ("kubectl edit networkpolicy", t => t.DenyHostAsync(Allow("tcp/80"))),
         ["Deny rule"] = ("kubectl edit clusternetworkpolicy", t => t.DenyAsync(DbService, s_direct,
             SamplePolicies.Rule(1, SamplePolicies.Lockdown, "ingress[0]", PolicyTier.Admin, 1000, PolicyAction.Deny, null, null))),
         ["Deny rule of a TrafficPolicy"] = ("kubectl edit trafficpolicy", t => t.DenyAsync(DbService, s_direct,
@@ -115,12 +113,12 @@ public sealed partial class RemedyCommandTests(RemedyCluster cluster) : Workload
         return await ServeAsync(service, question);
     }
 
-    private async Task<string[]> DenyMasqueradedAsync(IpAddress client, PolicyRule? rule = null)
+    private async Task<string[]> DenyHostAsync(PolicyRule? rule = null)
     {
         await DenyAsync(DbService, [], rule);
-        var source = client == NodeA.Vtep ? new TrafficEnd(client, TrafficEndKind.Node, NodeA.Name) : Flows.External($"{client}");
+        var source = new TrafficEnd(NodeA.Vtep, TrafficEndKind.Node, NodeA.Name);
         Record(TrafficOutcome.Unanswered, 3, Flow with { Source = source, Service = Flows.Service, TranslatedSource = NodeA.PodCidr.At(1) });
-        return [$"{client}", "svc/db"];
+        return [$"{NodeA.Vtep}", "svc/db"];
     }
 
     private async Task<string[]> FailAsync(TrafficFlow flow, TrafficOutcome outcome, string[] question)

@@ -109,10 +109,20 @@ public sealed class PolicyIncidentTests(IncidentLab lab, ITestOutputHelper outpu
         scene.Call(nodePort.Address, nodePort.Port);
         await why.WorksAsync();
         scene.PutPolicy("web", "web", "policyTypes: [Egress]");
-        await why.FailsAsync("fails", "policy", $"port: {scene.NodePort}");
+        await why.FailsAsync("fails", "policy", $"port: {Scene.TargetPort}");
         why.PasteRemedy();
         await why.WorksAsync();
-        Assert.False(await Scene.ReachesAsync(scene.Client.Namespace, scene.AddressOf("db-0"), Scene.TargetPort));
+        Assert.False(await Scene.ReachesAsync(scene.Client.Namespace, scene.AddressOf("neighbor"), Scene.TargetPort));
+    });
+
+    [SkippableFact]
+    public Task A_policy_denies_an_external_client_of_a_node_port() => PlayAsync(Ipv6Behind.Fabric, async (scene, why) =>
+    {
+        scene.CallFromOutside(scene.AddressOf(scene.Near), scene.NodePort);
+        await why.WorksAsync();
+        scene.PutPolicy("lock", "db");
+        await why.FailsAsync("fails", "policy", $"cidr: \"{scene.Question[0]}/");
+        why.PasteRemedy();
     });
 
     [SkippableFact]
@@ -136,8 +146,8 @@ public sealed class PolicyIncidentTests(IncidentLab lab, ITestOutputHelper outpu
         scene.Call(hostPort.Address, hostPort.Port);
         await why.WorksAsync();
         scene.PutPolicy("lock", "collector");
-        await why.FailsAsync("fails", "policy", $"a host port of {scene.Ns}/collector");
-        await scene.Lab.Api.DeleteAsync(NetworkPolicyObject.Resource, scene.Ns, "lock", null, default);
+        await why.FailsAsync("fails", "policy", $"NetworkPolicy {scene.Ns}/lock", "app: \"web\"");
+        why.PasteRemedy();
     });
 
     [SkippableFact]
@@ -199,10 +209,8 @@ public sealed class PolicyIncidentTests(IncidentLab lab, ITestOutputHelper outpu
         (string Line, string Expected)[] questions =
         [
             ($"trace deploy/web svc/db -n {ns}", $"{ns}/{Scene.FirstClient} → {scene.ClusterIp}, tcp port {Scene.Port}"),
-            ($"explain drop deploy/web svc/db -n {ns}", scene.Near == scene.Lab.First
-                ? $"✗ dropped on {scene.Far.Lab.Name}: no rule of NetworkPolicy {ns}/lock allows it"
-                : "! The trace ends at kube-proxy"),
-            ($"explain drop {ns}/web svc/db", scene.Near == scene.Lab.First ? "✗ " : "? "),
+            ($"explain drop deploy/web svc/db -n {ns}", $"✗ dropped on {scene.Far.Lab.Name}: no rule of NetworkPolicy {ns}/lock allows it"),
+            ($"explain drop {ns}/web svc/db", "✗ "),
             ($"explain drop {ns}/web db-0:{Scene.TargetPort}", $"NetworkPolicy {ns}/lock"),
             ($"observe sts/db -A --since 10m --address {scene.AddressOf("db-0")}", server),
             ($"events sts/db -n {ns} -n 100", server),

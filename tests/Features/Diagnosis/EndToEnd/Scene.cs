@@ -115,6 +115,14 @@ internal sealed class Scene(IncidentLab lab, int near, bool isV6) : IAsyncDispos
             """);
     }
 
+    /// <summary>Makes a host outside the cluster the client.</summary>
+    public void CallFromOutside(IPAddress address, int port)
+    {
+        var outside = Lab.Underlay.Namespace;
+        var client = outside.Ip("route", "get", $"{address}").Split(" src ")[1].Split(' ')[0];
+        (Question, TryAsync) = ([client, $"{new IPEndPoint(address, port)}"], () => ReachesAsync(outside, address, port));
+    }
+
     public void PutPolicy(string name, string app, string rules = "policyTypes: [Ingress]") =>
         Put("networking.k8s.io/v1", "NetworkPolicy", name, $$"""spec: {podSelector: {matchLabels: {app: {{app}} } }, {{rules}} }""");
 

@@ -175,6 +175,7 @@ public sealed class ServiceIncidentTests(IncidentLab lab, ITestOutputHelper outp
     [SkippableFact]
     public Task Kube_proxy_hangs() => PlayInIpv6BehindKubeProxyAsync(async (scene, why) =>
     {
+        scene.CallFromOutside(scene.AddressOf(scene.Near), scene.NodePort);
         await why.WorksAsync();
         scene.Lab.KubeProxy.Pause();
         try
@@ -194,7 +195,7 @@ public sealed class ServiceIncidentTests(IncidentLab lab, ITestOutputHelper outp
     [SkippableFact]
     public Task A_node_port_has_no_local_endpoint() => PlayAsync(Ipv6Behind.KubeProxy, async (scene, why) =>
     {
-        CallFromOutside(scene, scene.AddressOf(scene.Near), scene.NodePort);
+        scene.CallFromOutside(scene.AddressOf(scene.Near), scene.NodePort);
         await why.WorksAsync();
         scene.PutService(spec: "externalTrafficPolicy: Local,");
         await why.FailsAsync("fails", "noEndpoint", "its externalTrafficPolicy is Local");
@@ -204,17 +205,10 @@ public sealed class ServiceIncidentTests(IncidentLab lab, ITestOutputHelper outp
     [SkippableFact]
     public Task The_source_ranges_of_a_LoadBalancer_exclude_the_client() => PlayAsync(Ipv6Behind.Fabric, async (scene, why) =>
     {
-        CallFromOutside(scene, await scene.PutLoadBalancerAsync(), Scene.Port);
+        scene.CallFromOutside(await scene.PutLoadBalancerAsync(), Scene.Port);
         await why.WorksAsync();
         scene.PutService(type: "LoadBalancer", spec: "loadBalancerSourceRanges: [192.0.2.0/24, '2001:db8::/32'],");
         await why.FailsAsync("fails", "sourceRange", "spec.loadBalancerSourceRanges");
         why.PasteRemedy();
     });
-
-    private static void CallFromOutside(Scene scene, IPAddress address, int port)
-    {
-        var outside = scene.Lab.Underlay.Namespace;
-        var client = outside.Ip("route", "get", $"{address}").Split(" src ")[1].Split(' ')[0];
-        (scene.Question, scene.TryAsync) = ([client, $"{new IPEndPoint(address, port)}"], () => Scene.ReachesAsync(outside, address, port));
-    }
 }

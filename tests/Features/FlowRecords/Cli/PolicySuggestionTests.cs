@@ -13,7 +13,7 @@ public sealed class PolicySuggestionTests
 {
     private static readonly ServiceTranslation s_translation = new([IpAddress.Parse("10.244.1.1"), IpAddress.Parse("10.244.2.1")])
     {
-        ServiceCidrs = [Cidr.Parse("10.96.0.0/16")], ClusterPolicyServices = ["shop/everywhere"],
+        ServiceCidrs = [Cidr.Parse("10.96.0.0/16")],
     };
 
     [Fact]
@@ -155,60 +155,55 @@ public sealed class PolicySuggestionTests
             .Policies[1]["spec"]!["podSelector"]!.ToJsonString());
 
     [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public void A_masqueraded_client_is_allowed_through_every_node_and_that_is_said(bool isClientKnown)
+    [InlineData(null)]
+    [InlineData("10.244.1.1")]
+    public void An_external_client_of_a_Service_is_allowed_by_its_own_address(string? masquerade)
     {
-        IpAddress[] gateways = [IpAddress.Parse("10.244.1.1"), IpAddress.Parse("10.244.2.1"), IpAddress.Parse("fd00:244:1::1")];
-        var flow = isClientKnown ? Direct with { Source = External("192.0.2.10"), TranslatedSource = gateways[0] }
-            : Direct with { Source = new TrafficEnd(gateways[1], TrafficEndKind.Node, B) };
+        var suggestion = Suggest(Direct with { Source = External("192.0.2.10"), Service = Service, TranslatedSource = IpAddress.ParseOrNull(masquerade) });
 
-        var suggestion = PolicySuggestion.Of([Record(flow)], "shop", isAudited: false, [], new ServiceTranslation([.. gateways]));
-
-        Assert.Equal(["10.244.1.1/32", "10.244.2.1/32", .. isClientKnown ? ["192.0.2.10/32"] : Array.Empty<string>()],
-            suggestion.Policies.Single()["spec"]!["ingress"]![0]!["from"]!.AsArray().Select(peer => $"{peer!["ipBlock"]!["cidr"]}"));
-        Assert.StartsWith("db-observed: tcp/5432 is open to every client of a node port", suggestion.Notes.Single(), StringComparison.Ordinal);
-    }
-
-    [Theory]
-    [InlineData("shop/everywhere", "192.0.2.50", "10.244.1.1/32 10.244.2.1/32 192.0.2.10/32", 1)]
-    [InlineData("shop/everywhere", null, "10.244.1.1/32 10.244.2.1/32 192.0.2.10/32", 1)]
-    [InlineData("shop/everywhere", "10.96.0.9", "192.0.2.10/32", 0)]
-    [InlineData("shop/local", null, "192.0.2.10/32", 0)]
-    public void A_client_that_another_node_would_masquerade_is_allowed_through_every_node(string service, string? address, string blocks, int notes)
-    {
-        var requested = new TrafficService(service, address is null ? null : IpAddress.Parse(address), 80);
-        var suggestion = Suggest(Direct with { Source = External("192.0.2.10"), Service = requested });
-
-        var peers = suggestion.Policies.Single()["spec"]!["ingress"]![0]!["from"]!.AsArray();
-        Assert.Equal((blocks, notes), (string.Join(' ', peers.Select(peer => $"{peer!["ipBlock"]!["cidr"]}")), suggestion.Notes.Length));
-    }
-
-    [Theory]
-    [InlineData("192.0.2.50", true)]
-    [InlineData("10.96.0.9", false)]
-    public void The_address_of_a_Service_gets_a_rule_beside_its_endpoint_unless_it_is_a_ClusterIP(string address, bool hasRule)
-    {
-        var rules = Suggest(Direct with { Service = Service with { Address = IpAddress.Parse(address) } }).Policies[1]["spec"]!["egress"]!.AsArray();
-
-        const string ToEndpoint = """{"to":[{"podSelector":{"matchLabels":{"app":"db"}}}],"ports":[{"protocol":"TCP","port":5432}]}""";
-        const string ToAddress = """{"to":[{"ipBlock":{"cidr":"192.0.2.50/32"}}],"ports":[{"protocol":"TCP","port":80}]}""";
-        Assert.Equal(hasRule ? [ToEndpoint, ToAddress] : [ToEndpoint], rules.Select(rule => rule!.ToJsonString()));
+        Assert.Equal("""[{"ipBlock":{"cidr":"192.0.2.10/32"}}]""", suggestion.Policies.Single()["spec"]!["ingress"]![0]!["from"]!.ToJsonString());
+        Assert.Empty(suggestion.Notes);
     }
 
     [Fact]
-    public void A_pod_that_calls_itself_through_kube_proxy_needs_no_rule()
+    public void A_client_that_an_earlier_release_recorded_only_as_a_gateway_opens_nothing()
+    {
+        var suggestion = Suggest(Direct with { Source = new TrafficEnd(s_translation.Gateways[0], TrafficEndKind.Node, A) });
+
+        Assert.Empty(suggestion.Policies);
+        Assert.EndsWith("recorded only as a node are omitted", suggestion.Notes.Single(), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("192.0.2.50")]
+    [InlineData("10.96.0.9")]
+    public void Only_the_endpoint_of_a_Service_gets_a_rule_whatever_address_or_name_was_dialled(string address)
+    {
+        var flow = Direct with { Target = Db with { Domain = "db.example.org" }, Service = Service with { Address = IpAddress.Parse(address) } };
+
+        var policy = Suggest(flow).Policies[1];
+
+        Assert.Equal("""[{"to":[{"podSelector":{"matchLabels":{"app":"db"}}}],"ports":[{"protocol":"TCP","port":5432}]}]""",
+            policy["spec"]!["egress"]!.ToJsonString());
+        Assert.Null(policy["metadata"]!["annotations"]);
+    }
+
+    [Fact]
+    public void A_pod_needs_a_rule_for_its_own_node()
+    {
+        var policies = Suggest(new TrafficFlow(Web, new TrafficEnd(IpAddress.Parse("172.18.0.1"), TrafficEndKind.Node, A), PortRange.Udp, 8125)).Policies;
+
+        Assert.Equal("""[{"to":[{"nodeSelector":{}}],"ports":[{"protocol":"UDP","port":8125}]}]""", policies[0]["spec"]!["egress"]!.ToJsonString());
+    }
+
+    [Fact]
+    public void A_pod_that_calls_itself_through_a_Service_needs_no_rule()
     {
         var suggestion = Suggest(Direct with { Source = Db, Service = Service, TranslatedSource = IpAddress.Parse("10.244.2.2") });
 
         Assert.Equal(["podSelector", "policyTypes"], suggestion.Policies.Single()["spec"]!.AsObject().Select(field => field.Key));
         Assert.Empty(suggestion.Notes);
     }
-
-    [Fact]
-    public void Pods_that_are_masqueraded_at_a_LoadBalancer_IP_are_pointed_to_the_ClusterIP() => Assert.EndsWith(
-        "If they use the ClusterIP instead, a policy can select them",
-        Suggest(Direct with { TranslatedSource = s_translation.Gateways[0] }).Notes.Single(), StringComparison.Ordinal);
 
     [Fact]
     public void Denied_traffic_points_to_audit_mode_and_a_ClusterIP_gets_no_rule()

@@ -6,6 +6,7 @@ using Fabric.Messages;
 using Fabric.Node.Tests.Pipeline;
 using Fabric.Policy;
 using Fabric.Policy.Agent;
+using Fabric.Services;
 using Microsoft.Extensions.Time.Testing;
 using static Fabric.History.Tests.Traffic.Flows;
 
@@ -51,6 +52,28 @@ public sealed class FlowNameTests
 
         var flow = Assert.Single(records.Select(resolver.WithoutTranslated).OfType<TrafficRecord>()).Flow;
         Assert.Equal((client, gateway, nodeIp), (flow.Source.Address, flow.TranslatedSource!.Value, flow.RequestedAddress));
+    }
+
+    [Fact]
+    public void An_external_client_that_enters_here_and_at_another_node_is_counted_once_for_each_connection()
+    {
+        var bridge = PolicyStates.BridgeOf(PipelineExample.Network);
+        var pods = ImmutableDictionary<(NetworkName?, IpAddress), TrafficEnd>.Empty.Add((null, Web.Address), Web);
+        var (client, nodeIp, resolver) = (IpAddress.Parse("198.51.100.7"), IpAddress.Parse("192.0.2.1"), new FlowResolver(A, []));
+        var inBridge = new ConnectionKey((ushort)bridge.ConntrackZone, PortRange.Tcp, client, Web.Address, 8080);
+        var sums = new Dictionary<ConnectionKey, ConnectionSum>
+        {
+            [inBridge with { Zone = 0, OriginalTarget = (nodeIp, 30080) }] = new(Noon, Noon, new(2)),
+            [inBridge] = new(Noon, Noon, new(2)),
+            [inBridge with { Mark = 1u << ServiceLayout.CtRelayed.Offset }] = new(Noon, Noon, new(3)),
+        };
+
+        var here = resolver.Resolve(sums, new NodeSnapshot(PolicyStates.Of(bridge), pods, AuditedPolicies.None)).ToList()
+            .Select(resolver.WithoutTranslated).OfType<TrafficRecord>().ToList();
+        var atOtherNode = Record(here[0].Flow with { Service = here[0].Flow.Service! with { Address = IpAddress.Parse("192.0.2.2") } }, 3, B);
+
+        Assert.Equal(["198.51.100.7 192.0.2.1 2", "198.51.100.7 192.0.2.2 3"], TrafficMerge.Merge([.. here, atOtherNode])
+            .Select(record => $"{record.Flow.Source} {record.Flow.RequestedAddress} {record.Counts.Connections}").Order(StringComparer.Ordinal));
     }
 
     [Fact]

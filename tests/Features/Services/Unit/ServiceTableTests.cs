@@ -37,6 +37,26 @@ public sealed class ServiceTableTests
         Assert.Equal(["[fd00::5]:8080"], v6.Endpoints.Select(e => $"{e}"));
     }
 
+    [Theory]
+    [InlineData("Local", "10.244.2.5:8080")]
+    [InlineData("Cluster", null)]
+    public void A_node_port_with_the_policy_Local_keeps_the_ready_endpoints_that_hints_exclude(string policy, string? hintedAway)
+    {
+        Put($$"""
+            {"metadata": {"name": "web", "namespace": "shop"},
+             "spec": {"clusterIPs": ["10.96.0.10"], "externalTrafficPolicy": "{{policy}}", "ports": [{"name": "http", "port": 80, "nodePort": 30080}]} }
+            """);
+        PutSlice("web-4", "IPv4", """
+            {"addresses": ["10.244.1.5"], "nodeName": "node-a", "hints": {"forNodes": [{"name": "node-a"}]}},
+            {"addresses": ["10.244.2.5"], "nodeName": "node-b", "hints": {"forNodes": [{"name": "node-b"}]}},
+            {"addresses": ["10.244.2.6"], "nodeName": "node-b", "conditions": {"ready": false, "terminating": true}}
+            """);
+        Settle();
+
+        var frontend = _state.Find(1)!;
+        Assert.Equal(("10.244.1.5:8080 local", hintedAway), ($"{frontend.Endpoints.Single()}", frontend.HintedAway?.Single().ToString()));
+    }
+
     [Fact]
     public void One_changed_endpoint_is_the_whole_event()
     {

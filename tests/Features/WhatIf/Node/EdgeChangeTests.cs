@@ -18,20 +18,18 @@ public sealed class EdgeChangeTests
     public static TheoryData<bool> Families => [false, true];
 
     [Theory]
-    [InlineData("type: ClusterIP", "break", Cause.NoService)]
-    [InlineData("type: LoadBalancer, loadBalancerSourceRanges: [10.0.0.0/8]", "break", Cause.SourceRange)]
-    [InlineData("type: LoadBalancer, externalTrafficPolicy: Local", "source", null)]
-    public async Task An_external_client_depends_on_the_Services_type_ranges_and_policy(string spec, string effect, Cause? cause)
+    [InlineData("type: ClusterIP", Cause.NoService)]
+    [InlineData("type: LoadBalancer, loadBalancerSourceRanges: [10.0.0.0/8]", Cause.SourceRange)]
+    public async Task An_external_client_depends_on_the_Services_type_and_ranges(string spec, Cause cause)
     {
         foreach (var isV6 in Families)
         {
             var lab = new ChangeLab(isV6).Install(s_web + WebService("type: LoadBalancer"));
-            lab.Record(Entering(lab, lab.Address("203.0.113.1", "2001:db8:113::1"), 80) with { TranslatedSource = lab.Address("10.244.2.1", "fd00:244:2::1") },
-                entry: NodeB);
+            lab.Record(Entering(lab, lab.Address("203.0.113.1", "2001:db8:113::1"), 80), entry: NodeB);
 
             var finding = Assert.Single((await lab.PredictAsync(WebService(spec))).Findings);
 
-            Assert.Equal(($"{effect} {Visit}", cause), (Text(finding), finding.Cause));
+            Assert.Equal(($"break {Visit}", cause), (Text(finding), finding.Cause));
             Assert.NotEmpty(finding.Fields);
         }
     }
@@ -59,7 +57,7 @@ public sealed class EdgeChangeTests
     [Theory]
     [InlineData("sessionAffinity: None, publishNotReadyAddresses: false", null)]
     [InlineData("publishNotReadyAddresses: true", "spec.publishNotReadyAddresses")]
-    [InlineData("trafficDistribution: PreferClose", "spec.trafficDistribution")]
+    [InlineData("trafficDistribution: PreferClose", null)]
     public async Task A_Services_field_that_is_not_evaluated_is_named(string spec, string? field)
     {
         var result = await new ChangeLab().Install(s_web + WebService("")).PredictAsync(WebService(spec));
@@ -81,17 +79,19 @@ public sealed class EdgeChangeTests
     }
 
     [Theory]
-    [InlineData(ServiceScope.Off, true)]
-    [InlineData(ServiceScope.All, false)]
-    public async Task Masquerading_hides_the_client_from_a_policy_where_the_proxy_does_it(ServiceScope proxy, bool isDenied)
+    [InlineData("198.51.100.0/24", false)]
+    [InlineData("10.244.0.0/16", true)]
+    public async Task Policies_see_an_external_client_itself_whichever_node_it_enters_at(string allowed, bool isDenied)
     {
-        var office = Yaml.Policy("web", "app: web", "ingress: [{from: [{ipBlock: {cidr: 198.51.100.0/24}}]}]");
-        var lab = new ChangeLab { Proxy = proxy }.Install(s_web + office + WebService("type: NodePort, externalTrafficPolicy: Local"));
-        lab.Record(Entering(lab, IpAddress.Parse("192.0.2.1"), 30080));
+        var policy = Yaml.Policy("web", "app: web", $"ingress: [{{from: [{{ipBlock: {{cidr: {allowed}}}}}]}}]");
+        // An earlier release has recorded the second one.
+        foreach (var masquerade in new IpAddress?[] { null, IpAddress.Parse("10.244.2.1") })
+        {
+            var lab = new ChangeLab().Install(s_web + WebService("type: NodePort"));
+            lab.Record(Entering(lab, IpAddress.Parse("192.0.2.2"), 30080) with { TranslatedSource = masquerade }, entry: NodeB);
 
-        var result = await lab.PredictAsync(WebService("type: NodePort"));
-
-        Assert.Equal(isDenied ? ["break external clients → Service shop/web tcp/30080"] : [], result.Findings.Select(Text));
+            Assert.Equal(isDenied ? ["break external clients → Service shop/web tcp/30080"] : [], (await lab.PredictAsync(policy)).Findings.Select(Text));
+        }
     }
 
     [Theory]
@@ -121,7 +121,7 @@ public sealed class EdgeChangeTests
     [Fact]
     public async Task Without_the_requested_address_the_loss_of_one_way_in_is_undecided()
     {
-        var lab = new ChangeLab { Proxy = ServiceScope.All }.Install(s_web + WebService("type: LoadBalancer"));
+        var lab = new ChangeLab().Install(s_web + WebService("type: LoadBalancer"));
 
         var result = await lab.Record(Entering(lab, null, 80), isOpen: false).PredictAsync(WebService("type: NodePort"));
 

@@ -252,27 +252,29 @@ public sealed class PolicyTestTests
     }
 
     [Theory]
-    [InlineData("192.0.2.1", 30080, false)]
-    [InlineData("192.0.2.50", 80, true)]
-    public async Task With_kube_proxy_an_external_IP_needs_a_rule_beside_its_endpoint(string address, ushort port, bool isCut)
+    [InlineData("192.0.2.1", 30080)]
+    [InlineData("192.0.2.50", 80)]
+    public async Task A_rule_for_the_endpoint_is_enough_at_a_node_port_and_an_external_IP(string address, ushort port)
     {
-        var answer = await CallThroughHost(address, port).TestAsync(
-            Yaml.Policy("to-db", "", "policyTypes: [Egress], egress: [{to: [{podSelector: {matchLabels: {app: db}}}]}]"));
+        var lab = CallAt(address, port);
 
-        Assert.Equal(isCut ? ["""{to: [{ipBlock: {cidr: "192.0.2.50/32"}}], ports: [{protocol: TCP, port: 80}]}"""] : [],
-            answer.Cut.Select(cut => cut.Remedy!.Split("shop/web: ")[1]));
+        Assert.Empty((await lab.TestAsync(AllowEgressTo("db"))).Cut);
+        Assert.Equal("shop/web → shop/db tcp/5432", Text(Assert.Single((await lab.TestAsync(AllowEgressTo("cache"))).Cut)));
+
+        static string AllowEgressTo(string app) =>
+            Yaml.Policy("out", "", $"policyTypes: [Egress], egress: [{{to: [{{podSelector: {{matchLabels: {{app: {app}}}}}}}]}}]");
     }
 
     [Fact]
-    public async Task A_cluster_wide_policy_cuts_a_Service_at_the_address_of_the_pods_own_node()
+    public async Task A_Deny_rule_for_the_nodes_does_not_cut_a_pod_behind_a_node_port()
     {
-        var answer = await CallThroughHost("192.0.2.1", 30080).TestAsync("""
+        var answer = await CallAt("192.0.2.1", 30080).TestAsync("""
             { "apiVersion": "policy.networking.k8s.io/v1alpha2", "kind": "ClusterNetworkPolicy", "metadata": { "name": "no-nodes" }, "spec": {
               "tier": "Admin", "priority": 10, "subject": { "namespaces": {} },
               "egress": [{ "action": "Deny", "to": [{ "networks": ["192.0.2.0/24"] }] }] } }
             """);
 
-        Assert.Equal("denied by ClusterNetworkPolicy no-nodes, egress[0]", Assert.Single(answer.Cut).Reason);
+        Assert.Empty(answer.Cut);
     }
 
     private static string Text(TestedConnection c) => $"{c.Source} → {c.Target} {c.Service}";
@@ -281,7 +283,7 @@ public sealed class PolicyTestTests
 
     private ChangeLab RecordUsual() => _lab.Connect("web", "db", 5432).Connect("job", "db", 5432, isOpen: false).Connect("web", "db", 22, isOpen: false);
 
-    private ChangeLab CallThroughHost(string address, ushort port) => _lab
+    private ChangeLab CallAt(string address, ushort port) => _lab
         .Install(Yaml.Service("db", "app: db", "{port: 80, targetPort: 5432, nodePort: 30080}",
             "type: NodePort, externalIPs: [192.0.2.50], externalTrafficPolicy: Local"))
         .Record(new TrafficFlow(_lab.Pod("web"), _lab.Pod("db"), PortRange.Tcp,

@@ -74,7 +74,7 @@ internal sealed class OutcomeHints
     public TrafficOutcome? ErrorOf(in ConnectionKey key, ushort sourcePort) => _errors.Get(IdOf(key.Protocol, key.Source, sourcePort, key.Target, key.Port))
         ?? (key.OriginalTarget is var (address, port) ? _errors.Get(IdOf(key.Protocol, key.Source, sourcePort, address, port)) : null);
 
-    /// <summary>Whether kube-proxy translated this connection after it left the bridge; null if that is not known.</summary>
+    /// <summary>Whether the host translated this connection after it left the bridge; null if that is not known.</summary>
     public bool? IsTranslated(in ConnectionKey key, ushort sourcePort) => _translated.Get(IdOf(key.Protocol, key.Source, sourcePort, key.Target, key.Port))
         ? true
         : SeesAllTranslations && _translated.IsComplete ? false : null;

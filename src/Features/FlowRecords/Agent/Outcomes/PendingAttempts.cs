@@ -100,7 +100,7 @@ internal sealed class PendingAttempts(ConnectionSums sums, OutcomeHints hints)
             return false;
         if (error is null)
             RememberServer(key, now);
-        // If kube-proxy translated the attempt, it is counted with the host's conntrack entry instead.
+        // If the host translated the attempt, it is counted with the host's conntrack entry instead.
         var isTranslated = hints.IsTranslated(key, sourcePort);
         if (isTranslated != true && error is null && sums.LeavesPodNetwork(key))
             hints.OnUnansweredOutside(key, sourcePort, attempt.StartedAt);

@@ -3,17 +3,14 @@ using Fabric.Messages;
 
 namespace Fabric.Services.Agent;
 
-/// <summary>Chooses the endpoints that a node uses for a Service port, as kube-proxy does.</summary>
-/// <remarks>
-/// These are the ready endpoints or, if there are none, the serving terminating ones. For <see cref="TrafficPolicy.Local"/> the same rule applies to the node's
-/// own endpoints. Topology hints apply if every ready endpoint has them and one is for this node or zone.
-/// </remarks>
-internal static class EndpointSelection
+/// <summary>The endpoints of one Service port in one IP family, as <see cref="ServiceRouting"/> chooses them for this node.</summary>
+internal sealed class EndpointSelection
 {
-    /// <param name="usesCluster">Whether any connection gets endpoints by <see cref="TrafficPolicy.Cluster"/>.</param>
-    public static ImmutableArray<ServiceEndpoint> Select(IEnumerable<SliceDefinition> slices, PortDefinition port, bool isV6, bool usesCluster)
+    private readonly Dictionary<(IpAddress Address, ushort Port), EndpointTraits> _found = [];
+    private readonly EndpointTraits _forCluster, _forLocal;
+
+    public EndpointSelection(IEnumerable<SliceDefinition> slices, PortDefinition port, bool isV6)
     {
-        var found = new Dictionary<(IpAddress, ushort), EndpointTraits>();
         foreach (var slice in slices.Where(s => s.IsV6 == isV6))
         {
             foreach (var target in slice.Ports)
@@ -23,19 +20,25 @@ internal static class EndpointSelection
                 foreach (var endpoint in slice.Endpoints)
                 {
                     var key = (endpoint.Address, target.Port);
-                    if (!found.TryGetValue(key, out var other) || other < endpoint.Traits)
-                        found[key] = endpoint.Traits;
+                    if (!_found.TryGetValue(key, out var other) || other < endpoint.Traits)
+                        _found[key] = endpoint.Traits;
                 }
             }
         }
-        var forCluster = RequiredTraits(found.Values);
-        var forLocal = EndpointTraits.IsLocal
-            | (found.Values.Any(t => t.HasFlag(EndpointTraits.IsLocal | EndpointTraits.IsReady)) ? EndpointTraits.IsReady : 0);
-        var chosen = new List<ServiceEndpoint>(found.Count);
-        foreach (var ((address, number), traits) in found)
+        _forCluster = ServiceRouting.RequiredTraits(TrafficPolicy.Cluster, _found.Values);
+        _forLocal = ServiceRouting.RequiredTraits(TrafficPolicy.Local, _found.Values);
+    }
+
+    /// <summary>Whether no node has an endpoint.</summary>
+    public bool IsEmpty => _found.Count == 0;
+
+    /// <param name="usesCluster">Whether any connection gets endpoints by <see cref="TrafficPolicy.Cluster"/>.</param>
+    public ImmutableArray<ServiceEndpoint> Select(bool usesCluster)
+    {
+        var chosen = new List<ServiceEndpoint>(_found.Count);
+        foreach (var ((address, number), traits) in _found)
         {
-            var use = (usesCluster && (traits & forCluster) == forCluster ? EndpointUse.Cluster : 0)
-                | ((traits & forLocal) == forLocal ? EndpointUse.Local : 0);
+            var use = (usesCluster && traits.HasFlag(_forCluster) ? EndpointUse.Cluster : 0) | (traits.HasFlag(_forLocal) ? EndpointUse.Local : 0);
             if (use != 0)
                 chosen.Add(new ServiceEndpoint(address, number, use | (traits.HasFlag(EndpointTraits.IsReady) ? 0 : EndpointUse.Terminating)));
         }
@@ -45,18 +48,11 @@ internal static class EndpointSelection
         return [.. chosen];
     }
 
-    /// <summary>The traits that an endpoint needs under the policy Cluster: ready if any is, and hinted for this node or zone if hints apply.</summary>
-    private static EndpointTraits RequiredTraits(IReadOnlyCollection<EndpointTraits> all)
+    /// <summary>The ready endpoints of other nodes that topology hints keep out of <see cref="Select"/>; null if there are none.</summary>
+    public ImmutableArray<ServiceEndpoint>? HintedAway()
     {
-        var (any, every) = (EndpointTraits.None, (EndpointTraits)byte.MaxValue);
-        foreach (var traits in all)
-        {
-            if (traits.HasFlag(EndpointTraits.IsReady))
-                (any, every) = (any | traits, every & traits);
-        }
-        return (any & EndpointTraits.IsReady)
-            | (every.HasFlag(EndpointTraits.HasNodeHints) && any.HasFlag(EndpointTraits.IsForNode) ? EndpointTraits.IsForNode
-                : every.HasFlag(EndpointTraits.HasZoneHints) && any.HasFlag(EndpointTraits.IsForZone) ? EndpointTraits.IsForZone
-                : 0);
+        var removed = _found.Where(e => e.Value.HasFlag(EndpointTraits.IsReady) && !e.Value.HasFlag(_forCluster) && !e.Value.HasFlag(_forLocal))
+            .Select(e => new ServiceEndpoint(e.Key.Address, e.Key.Port)).Order().Take(ServiceFrontend.MaxEndpoints).ToImmutableArray();
+        return removed.IsEmpty ? null : removed;
     }
 }

@@ -73,12 +73,8 @@ public sealed class EndpointSliceReader(string node, string? zone)
         var isReady = conditions.Ready ?? true;
         if (!isReady && !(conditions.Terminating == true && conditions.Serving != false))
             return null;
-        var (zones, nodes) = (endpoint.Hints?.ForZones ?? [], endpoint.Hints?.ForNodes ?? []);
         return (isReady ? EndpointTraits.IsReady : 0)
             | (endpoint.NodeName == node ? EndpointTraits.IsLocal : 0)
-            | (zones.IsEmpty ? 0 : EndpointTraits.HasZoneHints)
-            | (zone is not null && zones.Any(z => z.Name == zone) ? EndpointTraits.IsForZone : 0)
-            | (nodes.IsEmpty ? 0 : EndpointTraits.HasNodeHints)
-            | (nodes.Any(n => n.Name == node) ? EndpointTraits.IsForNode : 0);
+            | (TopologyHints.Of(endpoint)?.TraitsFor(node, zone) ?? 0);
     }
 }

@@ -85,10 +85,12 @@ internal sealed class ServiceEntry(string ns, string name)
         var nodePort = port.NodePort != 0 && claims.IsOwnedBy(ServiceClaim.ForNodePort(isV6, port.Protocol, port.NodePort), this) ? port.NodePort : (ushort)0;
         var isExternal = addresses.Length > 1 || nodePort != 0;
         var usesCluster = spec.InternalPolicy == TrafficPolicy.Cluster || isExternal;
-        var endpoints = EndpointSelection.Select(Slices.Values, port, isV6, usesCluster);
+        var selection = new EndpointSelection(Slices.Values, port, isV6);
+        var endpoints = selection.Select(usesCluster);
         return new ServiceFrontend(0, ns, name, port.Name, port.Protocol, port.Port, addresses, nodePort, endpoints)
         {
-            HasOnlyRemoteEndpoints = endpoints.IsEmpty && !EndpointSelection.Select(Slices.Values, port, isV6, usesCluster: true).IsEmpty,
+            HasOnlyRemoteEndpoints = endpoints.IsEmpty && !selection.IsEmpty,
+            HintedAway = nodePort != 0 && spec.ExternalPolicy == TrafficPolicy.Local ? selection.HintedAway() : null,
             AffinitySeconds = spec.AffinitySeconds,
             InternalPolicy = spec.InternalPolicy,
             ExternalPolicy = spec.ExternalPolicy,

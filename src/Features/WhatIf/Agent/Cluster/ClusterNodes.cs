@@ -3,6 +3,7 @@ using Fabric.Datapath.Pipeline;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 using Fabric.Policy;
+using Fabric.Services;
 
 namespace Fabric.WhatIf.Agent;
 
@@ -52,6 +53,11 @@ internal sealed class ClusterNodes
 
     public bool IsPodAddress(IpAddress address) => !_byAddress.ContainsKey(address) && Layout.ClusterCidrs.Any(cidr => cidr.Contains(address));
 
+    /// <summary>Whether the address is a pod's or a node's. A domain name allows no such address.</summary>
+    public bool IsInCluster(IpAddress address) => _byAddress.ContainsKey(address) || IsPodAddress(address);
+
+    public string? ZoneOf(string? node) => LabelsOf(node).GetValueOrDefault(TopologyHints.ZoneLabel);
+
     public ImmutableSortedDictionary<string, string> LabelsOf(string? node) =>
         Objects.GetValueOrDefault(node ?? "")?.Metadata.Labels ?? ImmutableSortedDictionary<string, string>.Empty;
 
@@ -59,7 +65,7 @@ internal sealed class ClusterNodes
     public IpAddress? AddressOf(string? node, bool isV6) =>
         Candidates(node).SelectMany(each => each.Addresses).Where(address => address.IsV6 == isV6).Select(address => (IpAddress?)address).FirstOrDefault();
 
-    /// <summary>The address with which a node masquerades the clients of Services.</summary>
+    /// <summary>The address with which the last release masqueraded the clients of Services.</summary>
     public IpAddress? GatewayOf(string? node, bool isV6) => PodCidrOf(node, isV6) is { } cidr ? GatewayEndpoint.GatewayOf(cidr) : null;
 
     /// <summary>The address with which a node itself reaches pods.</summary>

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 using Fabric.Policy;
+using Fabric.Services;
 
 namespace Fabric.WhatIf.Agent;
 
@@ -12,6 +13,11 @@ internal readonly record struct End(IpAddress Address, Pod? Pod = null, string? 
 {
     /// <summary>The pod that policies see.</summary>
     public Pod? PolicyPod => Pod is { Info.IsHostNetwork: false } ? Pod : null;
+
+    /// <summary>The topology hints of a Service's endpoint; null if it has none, or they are not known.</summary>
+    public TopologyHints? Hints { get; init; }
+
+    public bool IsSamePod(End other) => Pod is not null && (Pod.Namespace, Pod.Info.Name) == (other.Pod?.Namespace, other.Pod?.Info.Name);
 }
 
 /// <summary>Endpoints of a Service that differ only in their address and node.</summary>
@@ -21,9 +27,16 @@ internal sealed class EndpointGroup(End[] ends, ushort port)
 
     public ushort Port => port;
 
-    public End[] Ends => ends;
+    public End[] Ends { get; } = ends;
 
-    public IEnumerable<End> On(string? node) => (_byNode ??= ends.ToLookup(end => end.Node))[node];
+    /// <summary>Whether the scheduler has chosen the nodes of all its pods.</summary>
+    public bool IsPlaced { get; } = Array.TrueForAll(ends, end => end.Pod is null || end.Node is not null);
+
+    /// <summary>For each set of hinted zones, endpoints on up to two nodes, so that one is not on the entry node.</summary>
+    public End[] ZoneSamples => field ??=
+        [.. Ends.GroupBy(end => end.Hints is { } hints ? hints with { Nodes = [] } : null).SelectMany(zone => zone.DistinctBy(end => end.Node).Take(2))];
+
+    public IEnumerable<End> On(string? node) => (_byNode ??= Ends.ToLookup(end => end.Node))[node];
 }
 
 /// <summary>The cluster at one stage of a change: a version of its objects, with the pods that serve then.</summary>
@@ -76,7 +89,7 @@ internal sealed class ClusterState
             let number = Service.TargetPortOf(port, pod)
             let address = pod.Info.IsHostNetwork ? _nodes.AddressOf(pod.Node, isV6) : pod.AddressOf(isV6)
             where number is not null && address is not null
-            select (End: new End(address.Value, pod, pod.Node), Port: number.Value);
+            select (End: new End(address.Value, pod, pod.Node) { Hints = service.HintsOf(pod, address.Value, _nodes) }, Port: number.Value);
         return _endpoints[key] =
         [
             .. endpoints.GroupBy(
@@ -95,5 +108,6 @@ internal sealed class ClusterState
         let pod = _byAddress.GetValueOrDefault(address.Value)
         // An address in the pod network without a pod does not answer.
         where pod is not null || !_nodes.IsPodAddress(address.Value)
-        select (new End(address.Value, pod, pod?.Node ?? _nodes.OwnerOf(address.Value)), Service.NumberOf(target).First);
+        let end = new End(address.Value, pod, pod?.Node ?? _nodes.OwnerOf(address.Value)) { Hints = TopologyHints.Of(endpoint) }
+        select (end, Service.NumberOf(target).First);
 }

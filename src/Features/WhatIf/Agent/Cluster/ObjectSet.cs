@@ -6,6 +6,7 @@ using Fabric.Kubernetes;
 using Fabric.Kubernetes.Pods;
 using Fabric.Messages;
 using Fabric.Policy;
+using Fabric.Services;
 
 namespace Fabric.WhatIf.Agent;
 
@@ -16,7 +17,8 @@ internal sealed class ObjectSet
 
     /// <param name="enforced">The policies that count as enforced even in audit mode.</param>
     /// <param name="parsed">The policies that another version has parsed already, which this one adds to.</param>
-    public ObjectSet(IReadOnlyDictionary<ObjectId, JsonElement> objects, IReadOnlySet<ObjectId> enforced, Dictionary<ObjectId, PolicyDefinition> parsed)
+    public ObjectSet(IReadOnlyDictionary<ObjectId, JsonElement> objects, IReadOnlySet<ObjectId> enforced, Dictionary<ObjectId, PolicyDefinition> parsed,
+        IReadOnlyDictionary<(ObjectId, IpAddress), TopologyHints> assignedHints)
     {
         var byRole = objects.ToLookup(entry => EvaluatedKind.Named(entry.Key.Kind)!.Role);
         var audited = new HashSet<string?>();
@@ -35,7 +37,7 @@ internal sealed class ObjectSet
         var slices = byRole[KindRole.EndpointSlice].Select(entry => (entry.Key, Slice: entry.Value.Deserialize(EndpointSliceObject.Resource.Json)!))
             .ToLookup(entry => (entry.Key.Namespace, entry.Slice.Metadata.Labels?.GetValueOrDefault(EndpointSliceObject.ServiceNameLabel)));
         foreach (var (id, json) in byRole[KindRole.Service])
-            Services[id] = new Service(id, json.Deserialize(ServiceObject.Resource.Json)!, [.. slices[(id.Namespace, id.Name)]]);
+            Services[id] = new Service(id, json.Deserialize(ServiceObject.Resource.Json)!, [.. slices[(id.Namespace, id.Name)]], assignedHints);
         Egresses = EgressPreview.ByPrecedence(byRole[KindRole.EgressAddress].Select(entry => entry.Value.Deserialize(EgressAddressObject.Resource.Json)!));
         Pools = new PoolPreview(byRole[KindRole.Pool].Select(entry => entry.Value.Deserialize(PodIPPoolObject.Resource.Json)!));
     }

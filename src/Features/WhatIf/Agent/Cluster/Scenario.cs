@@ -22,9 +22,10 @@ internal sealed class Scenario
         Objects = ObjectChanges.Apply(change, live, replacesPolicies: isPolicyTest);
         _hooks = [.. Objects.Where(applied => applied.Proposed.RunsFirst).Select(applied => applied.Id)];
         var parsed = new Dictionary<ObjectId, PolicyDefinition>();
-        Now = new ObjectSet(live.Objects, ImmutableHashSet<ObjectId>.Empty, parsed);
+        Now = new ObjectSet(live.Objects, ImmutableHashSet<ObjectId>.Empty, parsed, live.AssignedHints);
         var named = Objects.Select(applied => applied.Id).ToHashSet();
-        Proposed = new ObjectSet(LiveObjectsWith(Objects), isPolicyTest ? named : [], parsed.Where(policy => !named.Contains(policy.Key)).ToDictionary());
+        Proposed = new ObjectSet(LiveObjectsWith(Objects), isPolicyTest ? named : [],
+            parsed.Where(policy => !named.Contains(policy.Key)).ToDictionary(), live.AssignedHints);
         Changes = Objects.Where(applied => applied.IsChanged || IsNewlyEnforced(applied.Id)).ToDictionary(applied => applied.Id);
 
         foreach (var (id, json) in live.Objects.Where(entry => EvaluatedKind.Named(entry.Key.Kind)!.Role == KindRole.Workload))
@@ -57,7 +58,7 @@ internal sealed class Scenario
 
     /// <summary>The objects while the hooks run that precede the change.</summary>
     public ObjectSet WithHooks => field ??=
-        new ObjectSet(LiveObjectsWith(Objects.RemoveAll(applied => !applied.Proposed.RunsFirst)), ImmutableHashSet<ObjectId>.Empty, []);
+        new ObjectSet(LiveObjectsWith(Objects.RemoveAll(applied => !applied.Proposed.RunsFirst)), ImmutableHashSet<ObjectId>.Empty, [], Live.AssignedHints);
 
     /// <summary>The keys of pod labels that policies and EgressAddresses select by.</summary>
     public HashSet<string> PolicyKeys { get; }

@@ -10,7 +10,9 @@ namespace Fabric.WhatIf.Agent;
 
 /// <summary>A Service that exists or would be created. The latter has no addresses yet.</summary>
 /// <param name="slices">The EndpointSlices that no selector maintains.</param>
-internal sealed class Service(ObjectId id, ServiceObject json, ImmutableArray<(ObjectId Id, EndpointSliceObject Slice)> slices)
+/// <param name="assignedHints">See <see cref="LiveObjects.AssignedHints"/>.</param>
+internal sealed class Service(ObjectId id, ServiceObject json, ImmutableArray<(ObjectId Id, EndpointSliceObject Slice)> slices,
+    IReadOnlyDictionary<(ObjectId, IpAddress), TopologyHints> assignedHints)
 {
     public ObjectId Id => id;
 
@@ -24,6 +26,11 @@ internal sealed class Service(ObjectId id, ServiceObject json, ImmutableArray<(O
     public bool IsHeadless => (Spec.ClusterIP ?? Spec.ClusterIPs?.FirstOrDefault()) == "None";
 
     public bool IsExternalName => Spec.Type == "ExternalName";
+
+    public bool HasOtherProxy => json.Metadata.Labels?.ContainsKey(ServiceObject.ProxyNameLabel) == true;
+
+    /// <summary>Whether the EndpointSlice controller gives its endpoints topology hints.</summary>
+    public bool HasHints => Selector is not null && (LiveObjects.HasAutomaticHints(json.Metadata) || Spec.TrafficDistribution is not null);
 
     public bool IsLoadBalancer => Spec.Type == "LoadBalancer";
 
@@ -65,6 +72,16 @@ internal sealed class Service(ObjectId id, ServiceObject json, ImmutableArray<(O
         var protocol = ServiceObjectReader.ProtocolOf(port);
         return pod.Ports.Where(named => named.Name == port.TargetPort && named.Port.Protocol == protocol).Select(named => (ushort?)named.Port.First)
             .FirstOrDefault();
+    }
+
+    /// <summary>The hints that the EndpointSlice controller gives a selected pod; null if it gives none, or they are not known.</summary>
+    public TopologyHints? HintsOf(Pod pod, IpAddress address, ClusterNodes nodes)
+    {
+        if (LiveObjects.HasAutomaticHints(json.Metadata))
+            return assignedHints.GetValueOrDefault((id, address));
+        if (Spec.TrafficDistribution is null || pod.Node is not { } node)
+            return null;
+        return new TopologyHints(nodes.ZoneOf(node) is { } zone ? [zone] : [], Spec.TrafficDistribution == "PreferSameNode" ? [node] : []);
     }
 
     public ServicePort? FindPort(byte protocol, ushort number) => Ports.FirstOrDefault(port => NumberOf(port) == new PortRange(protocol, number));

@@ -14,11 +14,8 @@ internal sealed record Leg(End Client, End? Server, ushort Port, Failure? Failur
     /// <summary>The same for the server's.</summary>
     public PolicyVerdict? Ingress { get; init; }
 
-    /// <summary>Whether the server sees a node instead of the client.</summary>
-    public bool IsMasqueraded { get; init; }
-
     /// <summary>The same for legs of different stages that lead to the same place.</summary>
-    public (string?, bool) Key => (Server?.Pod?.Workload ?? $"{Server?.Address}", IsMasqueraded);
+    public string Key => Server?.Pod?.Workload ?? $"{Server?.Address}";
 }
 
 /// <param name="Remedy">Null for a denial, whose remedy depends on who may see it.</param>

@@ -18,9 +18,9 @@ internal sealed class PolicyDenials(TeamView? team)
         if (team?.Hide(failure) is { } hidden)
             return hidden;
         var dependsOnName = request.Domains.IsEmpty && !request.WasDnsRecorded && denial.Direction == PolicyDirection.Egress
-            && RequestedTuples(request, leg).Any(connection => evaluator.MayAcceptBefore(denial.Rule, denial.Pod, connection));
+            && IsNameable(request, leg) && evaluator.MayAcceptBefore(denial.Rule, denial.Pod, denial.Connection);
         if (!dependsOnName)
-            return failure with { Remedy = RemedyFor(request, leg, evaluator, request.Recorded.QueriedNames ?? []) };
+            return failure with { Remedy = RemedyFor(request, leg, request.Recorded.QueriedNames ?? []) };
         return request.Recorded.Open
             ? failure with { Reason = "no DNS answer was recorded for this open connection, so no domain name rule can allow it", Remedy = RecordNamesRemedy }
             : failure with { Reason = "no DNS answer was recorded for this address", Remedy = RecordNamesRemedy, IsCertain = false };
@@ -36,35 +36,29 @@ internal sealed class PolicyDenials(TeamView? team)
         if (denied is not [var first, ..] || FindDenied(stages.After, first) is not { } leg)
             return null;
         var reason = $"the pod also resolved {string.Join(", ", denied)} to this address, which no rule would allow";
-        return new Prediction(request, Effect.Undecided, before[0], leg, reason, RemedyFor(request, leg, stages.After.Policies.Evaluator, denied));
+        return new Prediction(request, Effect.Undecided, before[0], leg, reason, RemedyFor(request, leg, denied));
 
         Leg? FindDenied(ClusterState state, string name) =>
             route(state, [name, .. request.Domains.Except(queried)]).Find(each => each.Failure?.Denial is not null);
     }
 
-    /// <summary>The connection's tuples, before or after NAT, whose target the client may have got from DNS.</summary>
-    private static IEnumerable<ConnectionTuple> RequestedTuples(Request request, Leg leg)
+    /// <summary>Whether a domain name could allow the denied connection: the client dialled its target, and that is outside the cluster.</summary>
+    private static bool IsNameable(Request request, Leg leg)
     {
-        var direct = new ConnectionTuple(leg.Client.Address, leg.Server!.Value.Address, request.Flow.Protocol, leg.Port);
-        var denial = leg.Failure!.Denial!;
-        ConnectionTuple[] viaHost = denial.Connection is var seen && seen != direct ? [seen] : [];
-        return viaHost.Concat(leg.Server.Value.Pod is null ? [direct] : []);
+        var (target, server) = (leg.Failure!.Denial!.Connection.Target, leg.Server!.Value);
+        var isInCluster = target == server.Address && server is not { Pod: null, Node: null };
+        return target == request.Flow.RequestedAddress && !isInCluster;
     }
 
-    private string? RemedyFor(Request request, Leg leg, PolicyEvaluator evaluator, ImmutableArray<string> names)
+    private string? RemedyFor(Request request, Leg leg, ImmutableArray<string> names)
     {
         var denial = leg.Failure!.Denial!;
         if (denial.Direction == PolicyDirection.Ingress)
-        {
-            return leg.IsMasqueraded && request.Frontend is { Kinds: not [FrontendKind.ClusterIp] } && denial.Outcome == PolicyOutcome.NoRule
-                ? $"set externalTrafficPolicy to Local, so that the policy sees the client's address; or {PolicyRemedy.ForPeer(denial, null)}"
-                : ForPeer(denial, leg.IsMasqueraded ? null : leg.Client.PolicyPod);
-        }
+            return ForPeer(denial, leg.Client.PolicyPod);
         if (request.Frontend?.Service == ObjectSet.ApiService)
             return (denial with { IsToApiServer = true }).Remedy;
-        var requested = RequestedTuples(request, leg).Where(connection => connection.Target == request.Flow.RequestedAddress);
-        if (!names.IsEmpty && denial.Outcome == PolicyOutcome.NoRule && requested.ToArray() is [var named, ..])
-            return PolicyRemedy.ForDomains(evaluator.Evaluate(denial.Pod, PolicyDirection.Egress, named), names) ?? denial.Remedy;
+        if (!names.IsEmpty && denial.Outcome == PolicyOutcome.NoRule && IsNameable(request, leg))
+            return PolicyRemedy.ForDomains(denial, names) ?? denial.Remedy;
         return ForPeer(denial, denial.Connection.Target == leg.Server!.Value.Address ? leg.Server.Value.PolicyPod : null);
     }
 

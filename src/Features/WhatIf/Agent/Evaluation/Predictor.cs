@@ -129,10 +129,7 @@ internal sealed class Predictor(Scenario scenario, Stages stages, ImmutableArray
         }
         var failure = failed.Failure!.Denial is null ? failed.Failure : _denials.Explain(request, failed, state.Policies.Evaluator);
         if (failed.Server?.Pod is { } pod && failure.Denial is not null && legs.Exists(Works))
-        {
-            var which = $"{team?.NameOf(pod) ?? pod.Workload}{(failed.IsMasqueraded ? " on other nodes" : "")}";
-            failure = failure with { Reason = $"{failure.Reason}, for the endpoints of {which}" };
-        }
+            failure = failure with { Reason = $"{failure.Reason}, for the endpoints of {team?.NameOf(pod) ?? pod.Workload}" };
         if (working.TrueForAll(old => _servers.MayFailAlready(request, old)))
         {
             var port = new PortRange(request.Flow.Protocol, working[0].Port);
@@ -177,18 +174,12 @@ internal sealed class Predictor(Scenario scenario, Stages stages, ImmutableArray
     {
         if (before.Find(Works) is not { Server: { } oldServer } old || after.Find(Works) is not { Server: { } server } leg || request.IsAssumed)
             return null;
-        var (wasMasqueraded, isMasqueraded) = (before.Exists(each => each.IsMasqueraded), after.Exists(each => each.IsMasqueraded));
-        var hasNewPolicy = request.Frontend is { } frontend
-            && stages.Now.Objects.Services[frontend.Service].ExternalPolicy != stages.After.Objects.Services[frontend.Service].ExternalPolicy;
-        var (from, to) = hasNewPolicy && wasMasqueraded != isMasqueraded ? (Seen(wasMasqueraded), Seen(isMasqueraded))
-            : (SourceAddresses.Describe(scenario.Now, scenario.Nodes, request, old.Client, oldServer),
-                SourceAddresses.Describe(scenario.Proposed, scenario.Nodes, request, leg.Client, server));
+        var from = SourceAddresses.Describe(scenario.Now, scenario.Nodes, request, old.Client, oldServer);
+        var to = SourceAddresses.Describe(scenario.Proposed, scenario.Nodes, request, leg.Client, server);
         if (from == to || from is null || to is null)
             return null;
         var when = leg.Client.Pod is { HasMoved: true } ? ", once its pods are replaced" : "";
-        var reason = $"the server would see {(team is null || hasNewPolicy ? to : "another address")} instead of {from}{when}";
+        var reason = $"the server would see {(team is null ? to : "another address")} instead of {from}{when}";
         return new Prediction(request, Effect.Source, old, leg, reason, "update the server's allow lists first");
-
-        static string Seen(bool isMasqueraded) => isMasqueraded ? "a node's address" : "the client's address";
     }
 }

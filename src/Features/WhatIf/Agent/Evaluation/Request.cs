@@ -8,7 +8,7 @@ namespace Fabric.WhatIf.Agent;
 /// <summary>A recorded request, with today's pods and Service at its ends.</summary>
 /// <param name="Node">The node that has recorded it. For a Service, that is where it was translated.</param>
 /// <param name="Frontend">Null unless the client asked for a Service that exists.</param>
-internal sealed record Request(RecordedRequest Recorded, NodeName Node, ServiceScope Proxy, RecordedEnd Client, RecordedEnd Server, Frontend? Frontend)
+internal sealed record Request(RecordedRequest Recorded, NodeName Node, RecordedEnd Client, RecordedEnd Server, Frontend? Frontend)
 {
     public TrafficFlow Flow => Recorded.Flow;
 
@@ -16,7 +16,7 @@ internal sealed record Request(RecordedRequest Recorded, NodeName Node, ServiceS
 
     public ImmutableArray<string> Domains => Recorded.Domains ?? [];
 
-    /// <summary>Returns the domain names of the client's other targets, such as a LoadBalancer IP that forwards to this target.</summary>
+    /// <summary>Returns the domain names of the client's other targets, such as an external endpoint that it also connects to directly.</summary>
     public Func<ConnectionTuple, IEnumerable<string>> OtherNames { get; init; } = _ => [];
 
     /// <summary>Whether the client's DNS answers are known to have been recorded, so that a target without a name had none.</summary>

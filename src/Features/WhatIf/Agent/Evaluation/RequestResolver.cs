@@ -16,6 +16,9 @@ internal sealed class RequestResolver(Scenario scenario, ImmutableArray<NodeRequ
         .SelectMany(service => service.ClusterIps.Concat(service.LoadBalancerIps).Concat(service.ExternalIps), (service, address) => (service, address))
         .ToLookup(entry => entry.address, entry => entry.service);
 
+    private readonly ILookup<int?, Service> _byNodePort = scenario.Now.Services.Values
+        .SelectMany(service => service.Ports, (service, port) => (service, port.NodePort)).ToLookup(entry => entry.NodePort, entry => entry.service);
+
     public ImmutableArray<Request> Resolve()
     {
         var named = records.SelectMany(node => node.Requests.Where(request => request.Domains is not null && !HasLostName(node, request))).ToArray();
@@ -27,14 +30,14 @@ internal sealed class RequestResolver(Scenario scenario, ImmutableArray<NodeRequ
             from recorded in HasLostName(node, merged) ? SplitByName(merged) : [merged]
             let flow = recorded.Flow
             let client = _pods.Find(flow.Source, flow.Network, recorded.Last)
-            select new Request(recorded, node.Node, node.Proxy, client, _pods.Find(flow.Target, flow.Network, recorded.Last), FrontendOf(flow, node.Node))
+            select new Request(recorded, node.Node, client, _pods.Find(flow.Target, flow.Network, recorded.Last), FrontendOf(flow, node.Node))
             {
                 OtherNames = other => namesByTarget[(flow.Source.Address, other.Target)].SelectMany(request => request.Domains!.Value),
                 WasDnsRecorded = node.AllAnswersSince <= recorded.NamedUntil
                     || dnsRecordedSince.TryGetValue(flow.Source.Address, out var since) && since <= recorded.First
                     || flow.Source.Node == node.Node && node.AllAnswersSince <= client.Pod?.Since,
             }).ToList();
-        // The server's node has a copy without the Service, and with the masqueraded address.
+        // The server's node has a copy without the Service, and with the address that the server saw.
         var original = all.Where(request => !IsServersCopy(request)).Select(KeyOf).ToHashSet();
         all.RemoveAll(request => IsServersCopy(request) && !original.Add(KeyOf(request)) || IsToDeletedService(request));
         return [.. all, .. AssumedLookups(all)];
@@ -66,9 +69,9 @@ internal sealed class RequestResolver(Scenario scenario, ImmutableArray<NodeRequ
 
     private Frontend? FrontendOf(TrafficFlow flow, NodeName node)
     {
-        // With kube-proxy, the bridge may have recorded a connection whose translation the host has not.
+        // An earlier release recorded the dialled address as the target if the host or another node translated it.
         var asked = flow.Service ?? new TrafficService(null, flow.Target.Address, flow.Port);
-        if (flow.Network is not null || Find(asked, flow.Protocol) is not { } service)
+        if (flow.Network is not null || Find(asked, flow) is not { } service)
             return null;
         var kinds = KindsOf(service, asked.Address, flow.Protocol, asked.Port, isFromOwnNode: flow.Source.Node == node);
         var isNodePort = asked.Address is not null && kinds is [FrontendKind.NodePort];
@@ -76,11 +79,15 @@ internal sealed class RequestResolver(Scenario scenario, ImmutableArray<NodeRequ
         return port is null ? null : new Frontend(service.Id, kinds, asked.Address, (ushort)port.Port!.Value, (ushort)(port.NodePort ?? 0));
     }
 
-    private Service? Find(TrafficService asked, byte protocol)
+    private Service? Find(TrafficService asked, TrafficFlow flow)
     {
         if (asked.Name?.Split('/') is [var ns, var name])
             return scenario.Now.Services.GetValueOrDefault(new ObjectId(EvaluatedKind.Service, ns, name));
-        return asked.Address is { } address ? _byAddress[address].FirstOrDefault(service => service.FindPort(protocol, asked.Port) is not null) : null;
+        if (asked.Address is not { } address)
+            return null;
+        var mayBeNodePort = flow.Source.Kind == TrafficEndKind.Pod && scenario.Nodes.OwnerOf(address) is not null;
+        return _byAddress[address].FirstOrDefault(service => service.FindPort(flow.Protocol, asked.Port) is not null)
+            ?? (mayBeNodePort ? _byNodePort[asked.Port].FirstOrDefault(service => service.FindNodePort(flow.Protocol, asked.Port) is not null) : null);
     }
 
     private static ImmutableArray<FrontendKind> KindsOf(Service service, IpAddress? address, byte protocol, ushort port, bool isFromOwnNode)
@@ -117,7 +124,7 @@ internal sealed class RequestResolver(Scenario scenario, ImmutableArray<NodeRequ
             var flow = new TrafficFlow(request.Flow.Source, new TrafficEnd(address, TrafficEndKind.External), PortRange.Udp, DnsPort);
             var recorded = new RecordedRequest(flow, request.Recorded.First, request.Recorded.Last);
             var frontend = new Frontend(resolver.Id, [FrontendKind.ClusterIp], address, DnsPort, 0);
-            return new Request(recorded, request.Node, request.Proxy, request.Client, new RecordedEnd(flow.Target, null, []), frontend) { IsAssumed = true };
+            return new Request(recorded, request.Node, request.Client, new RecordedEnd(flow.Target, null, []), frontend) { IsAssumed = true };
         }
     }
 }

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Fabric.Diagnosis;
+using Fabric.FlowRecords;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 using Fabric.Policy;
@@ -19,7 +20,8 @@ internal sealed class Router(ClusterState now, ClusterNodes nodes, string? team)
     public List<Leg> Route(ClusterState state, Request request, Pod? client, Pod? server, ImmutableArray<string> names)
     {
         var requested = request.Frontend?.Address ?? request.Flow.RequestedAddress;
-        state.Policies.Evaluator.NamesOf = connection => connection.Target == requested ? names : request.OtherNames(connection);
+        state.Policies.Evaluator.NamesOf = connection =>
+            nodes.IsInCluster(connection.Target) ? [] : connection.Target == requested ? names : request.OtherNames(connection);
         if (EndOf(request, request.Client, client) is not { } source)
             return [Failed(default, NoAddress(client!, request))];
         if (request.Frontend is { } frontend)
@@ -32,10 +34,7 @@ internal sealed class Router(ClusterState now, ClusterNodes nodes, string? team)
         }
         if (EndOf(request, request.Server, successor) is not { } target)
             return [Failed(source, NoAddress(successor!, request))];
-        // A host port, or a Service that is not known any more.
-        var viaHost = request is { Proxy: ServiceScope.Off, Flow.Service: { Address: { } address } service } && request.Flow.TranslatedSource is not null
-            ? new ConnectionTuple(source.Address, address, request.Flow.Protocol, service.Port) : (ConnectionTuple?)null;
-        return [Check(state, request, source, target, request.Flow.Port, request.Flow.TranslatedSource, viaHost)];
+        return [Check(state, request, source, target, request.Flow.Port)];
     }
 
     private static Leg Failed(End client, Failure failure) => new(client, null, 0, failure);
@@ -76,74 +75,57 @@ internal sealed class Router(ClusterState now, ClusterNodes nodes, string? team)
 
     private List<Leg> RouteToEndpoints(ClusterState state, Request request, End client, Service service, ServicePort port, FrontendKind kind)
     {
+        var dialled = request.Frontend!;
+        // The bridge leaves a ClusterIP alone if the node itself has it, as with NodeLocal DNSCache.
+        if (request.Flow.Target is { Kind: TrafficEndKind.Node, Address: var local } && service.ClusterIps.Contains(local))
+            return [Check(state, request, client, new End(local, Node: client.Node), dialled.Port)];
         var isScaledToZero = now.Objects.Services.GetValueOrDefault(service.Id) is { Selector: not null } current && !now.SelectedBy(current).Any();
         var groups = state.EndpointsOf(service, port, request.IsV6, includesDormant: isScaledToZero);
         if (groups.IsEmpty)
             return [Failed(client, ServiceChecks.NoEndpoint(state, now, service, port))];
-        var (isFromPod, isExternal) = (client.PolicyPod is not null, request.Flow.Source.Node != request.Node);
-        var entry = isExternal ? request.Node.Value : client.Node;
-        // A LoadBalancer IP is announced by a node with endpoints, so only a node port or a ClusterIP pins the entry node.
-        var isLocal = !service.IsHeadless && (kind == FrontendKind.ClusterIp ? service.InternalPolicy == TrafficPolicy.Local
-            : kind == FrontendKind.NodePort && isExternal && service.ExternalPolicy == TrafficPolicy.Local);
-        var usesKubeProxy = kind == FrontendKind.ClusterIp ? request.Proxy == ServiceScope.Off
-            : ServiceMasquerade.UsesKubeProxy(request.Proxy, kind == FrontendKind.NodePort, isFromPod);
-        var viaHost = usesKubeProxy && kind != FrontendKind.ClusterIp && request.Frontend!.Address is { } address
-            ? new ConnectionTuple(client.Address, address, request.Flow.Protocol, request.Frontend.RequestedPort) : (ConnectionTuple?)null;
+        var choice = new EndpointChoice(request, client, service, kind, nodes);
         var legs = new List<Leg>();
-        foreach (var group in groups)
+        foreach (var ((end, targetPort), source) in choice.Among(groups))
         {
-            // One endpoint on the entry node and one elsewhere stand for the group. A DaemonSet has a pod on every node.
-            var isEverywhere = group.Ends[0].Pod is { ControllerKind: EvaluatedKind.DaemonSet } pod && (entry is null || pod.Node is null);
-            var local = isEverywhere ? [group.Ends[0]] : entry is null ? [] : group.On(entry).OrderBy(end => IsSamePod(end, client)).Take(1).ToArray();
-            var remote = isLocal ? [] : group.Ends.Where(end => entry is null || end.Node != entry).Take(1).ToArray();
             // Clients get a headless Service's endpoints from DNS, and connect to them at the port that they asked for before.
-            var number = service.IsHeadless ? request.Frontend!.Port : group.Port;
-            foreach (var (end, isRemote) in local.Select(end => (end, false)).Concat(remote.Select(end => (end, true))))
-                legs.Add(Check(state, request, client, end, number, MasqueradeOf(isRemote), viaHost));
+            var number = service.IsHeadless ? dialled.Port : targetPort;
+            var seen = source == SeenSource.EntryHost ? nodes.HostSourceOf(client.Node, request.IsV6) : null;
+            legs.Add(Check(state, request, client, end, number, seen, isTranslatedByHost: service is { HasOtherProxy: true, IsHeadless: false }));
         }
-        var isPlacementKnown = entry is not null && groups.All(group => group.Ends.All(end => end.Node is not null));
-        return legs.Count > 0 ? legs : [Failed(client, ServiceChecks.NoLocalEndpoint(kind, entry, isPlacementKnown))];
+        if (legs.Count == 0)
+            return [Failed(client, ServiceChecks.NoLocalEndpoint(kind, choice.EntryNode, choice.IsPlacementKnown(groups)))];
+        return choice.HasUnknownHints(groups) && legs.Exists(leg => leg.Failure is null) ? legs.ConvertAll(DoubtFailure) : legs;
 
-        IpAddress? MasqueradeOf(bool isRemote)
+        static Leg DoubtFailure(Leg leg) => leg.Failure is not { } failure ? leg : leg with
         {
-            if (kind == FrontendKind.ClusterIp)
-                return request.Flow.IsPolicyExempt ? null : request.Flow.TranslatedSource;
-            return ServiceMasquerade.Applies(service.ExternalPolicy, usesKubeProxy, isExternal, isRemote)
-                ? nodes.GatewayOf(entry, request.IsV6) ?? request.Flow.TranslatedSource : null;
-        }
+            Failure = failure with { IsCertain = false, Reason = $"{failure.Reason}, unless topology hints keep the client away" },
+        };
     }
 
-    private static bool IsSamePod(End one, End other) =>
-        one.Pod is not null && (one.Pod.Namespace, one.Pod.Info.Name) == (other.Pod?.Namespace, other.Pod?.Info.Name);
-
-    /// <param name="masquerade">The address that the server sees; null for the client's own.</param>
-    /// <param name="viaHost">The connection as the bridge passes it to kube-proxy, if the client's policies see it.</param>
-    private Leg Check(ClusterState state, Request request, End client, End server, ushort port, IpAddress? masquerade, ConnectionTuple? viaHost)
+    /// <param name="seenSource">The address that the server sees; null for the client's own.</param>
+    /// <param name="isTranslatedByHost">Whether another proxy serves the Service. Egress rules then apply to the dialled address.</param>
+    private Leg Check(ClusterState state, Request request, End client, End server, ushort port, IpAddress? seenSource = null, bool isTranslatedByHost = false)
     {
         var (protocol, network) = (request.Flow.Protocol, request.Flow.Network);
-        var leg = new Leg(client, server, port) { IsMasqueraded = masquerade is not null && server.PolicyPod is not null };
-        var isOwnNode = client is { PolicyPod: null, Node: not null } && client.Node == server.Node && (masquerade is null || request.Flow.IsPolicyExempt);
-        if (IsSamePod(client, server) && request.Frontend is not null || isOwnNode && network is null)
+        var leg = new Leg(client, server, port);
+        var isHairpin = client.IsSamePod(server) && (request.Frontend is not null || request.Flow.Service is not null) && !isTranslatedByHost;
+        var isFromOwnNode = client is { PolicyPod: null, Node: not null } && client.Node == server.Node && network is null;
+        if (isHairpin || isFromOwnNode)
             return leg;
         var direct = new ConnectionTuple(client.Address, server.Address, protocol, port);
-        // A masqueraded connection returns to the bridge without its client.
-        (End Peer, ConnectionTuple Connection)[] outgoing = viaHost is not { } requested ? [(server, direct)]
-            : [(new End(requested.Target, Node: nodes.OwnerOf(requested.Target)), requested), .. masquerade is null ? new[] { (server, direct) } : []];
-        foreach (var (peer, connection) in outgoing)
-        {
-            leg = leg with { Egress = state.Policies.Evaluate(client, PolicyDirection.Egress, peer, connection, network) };
-            // A NetworkPolicy can't keep a pod from its own node, but a Deny rule can.
-            var isToOwnNode = peer is { PolicyPod: null, Node: not null } && peer.Node == client.Node && network is null;
-            if (leg.Egress is { IsAllowed: false } denial && !(denial.Outcome == PolicyOutcome.NoRule && isToOwnNode))
-                return leg with { Failure = Denied(denial) };
-        }
+        var (peer, outgoing) = isTranslatedByHost && request.Frontend is { Address: { } address } frontend
+            ? (new End(address, Node: nodes.OwnerOf(address)), direct with { Target = address, Port = frontend.RequestedPort })
+            : (server, direct);
+        leg = leg with { Egress = state.Policies.Evaluate(client, PolicyDirection.Egress, peer, outgoing, network) };
+        if (leg.Egress is { IsAllowed: false } denial)
+            return leg with { Failure = Denied(denial) };
         if (SourceAddresses.FindDrop(state.Objects, nodes, request, client, server) is { } drop)
             return leg with { Failure = drop };
         // A team must not learn how another namespace's policies treat labels that it has made up.
         if (team is not null && server.Pod?.Namespace != team)
             return leg;
-        var seen = masquerade is { } address ? new End(address)
-            : client is { Pod.Info.IsHostNetwork: true } ? new End(nodes.HostSourceOf(client.Node, request.IsV6) ?? client.Address) : client;
+        var isHostNetwork = client is { Pod.Info.IsHostNetwork: true };
+        var seen = seenSource is not null || isHostNetwork ? new End(seenSource ?? nodes.HostSourceOf(client.Node, request.IsV6) ?? client.Address) : client;
         var ingress = state.Policies.Evaluate(server, PolicyDirection.Ingress, seen, direct with { Source = seen.Address }, network);
         return leg with { Ingress = ingress, Failure = ingress is { IsAllowed: false } ? Denied(ingress) : null };
     }

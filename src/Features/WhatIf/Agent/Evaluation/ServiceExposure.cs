@@ -13,8 +13,7 @@ namespace Fabric.WhatIf.Agent;
 internal sealed record Exposure(Service Service, ServicePort Port, FrontendKind Kind, string Clients, Leg Before, Leg Leg);
 
 /// <summary>Finds the node ports, LoadBalancer IPs and external IPs at which external clients would newly reach a pod.</summary>
-/// <param name="proxy">How the nodes handle Services.</param>
-internal sealed class ServiceExposure(Scenario scenario, Stages stages, ServiceScope proxy, TeamView? team)
+internal sealed class ServiceExposure(Scenario scenario, Stages stages, TeamView? team)
 {
     private readonly Router _router = new(stages.Now, scenario.Nodes, team?.Namespace);
 
@@ -31,7 +30,7 @@ internal sealed class ServiceExposure(Scenario scenario, Stages stages, ServiceS
     {
         if (kind == FrontendKind.LoadBalancer && service.SourceRanges is { } ranges)
             return $"external clients in {ranges.First(range => range.Contains(client))}";
-        var admitted = leg.IsMasqueraded ? null : leg.Ingress?.Rule?.Peers?.Where(set => !set.StartsWith("pods", StringComparison.Ordinal));
+        var admitted = leg.Ingress?.Rule?.Peers?.Where(set => !set.StartsWith("pods", StringComparison.Ordinal));
         return admitted is null ? "external clients" : $"external clients in {string.Join(", ", admitted)}";
     }
 
@@ -46,7 +45,7 @@ internal sealed class ServiceExposure(Scenario scenario, Stages stages, ServiceS
 
     private IEnumerable<Exposure> Find(Service service, ServicePort port, FrontendKind kind)
     {
-        // A client may enter at an endpoint's node or at another one, where it may be masqueraded.
+        // A client may enter at an endpoint's node or at another one, which may have other endpoints to choose from.
         var hosts = stages.After.SelectedBy(service).Select(pod => pod.Node).OfType<string>().ToArray();
         string[] entries = [.. hosts.Take(1), .. scenario.Nodes.Names.Except(hosts).Take(1)];
         IpAddress?[] addresses = kind == FrontendKind.ExternalIp ? [.. service.ExternalIps] : [null];
@@ -69,7 +68,7 @@ internal sealed class ServiceExposure(Scenario scenario, Stages stages, ServiceS
     {
         var external = new TrafficEnd(client, TrafficEndKind.External);
         var flow = new TrafficFlow(external, external with { Address = client.IsV6 ? IpAddress.V6(0) : IpAddress.V4(0) }, protocol, frontend.Port);
-        return new Request(new RecordedRequest(flow, default, default), new NodeName(entry), proxy, new RecordedEnd(external, null, []),
+        return new Request(new RecordedRequest(flow, default, default), new NodeName(entry), new RecordedEnd(external, null, []),
             new RecordedEnd(flow.Target, null, []), frontend);
     }
 }

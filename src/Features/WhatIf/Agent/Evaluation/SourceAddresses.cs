@@ -35,7 +35,7 @@ internal static class SourceAddresses
     }
 
     private static bool IsOutbound(Request request, End client, End server) =>
-        request is { Frontend: null, Flow.Network: null } && client.PolicyPod is not null && server.Pod is null;
+        request.Flow.Network is null && client.PolicyPod is not null && server.Pod is null;
 
     private static bool IsDirect(ClusterNodes nodes, IpAddress target) => nodes.Layout.NotMasqueraded.Any(cidr => cidr.Contains(target));
 

@@ -56,20 +56,12 @@ internal sealed class PolicyTestReport(Evaluation evaluation, NodeName node)
             .Any(pod => isSelected.TryGetValue(pod.Variant, out var known) ? known : isSelected[pod.Variant] = IsSelected(policies, pod)));
     }
 
-    /// <summary>Names a connection as the deciding policy sees it. That of a masqueraded client has the requested address, or the node's.</summary>
     private TestedConnection ConnectionOf(Prediction prediction)
     {
         var (request, flow) = (prediction.Request, prediction.Request.Flow);
         var failure = (prediction.Effect == Effect.Opened ? prediction.Before : prediction.Leg).Failure;
         var denial = failure is not null && evaluation.Team?.Hide(failure) is null ? failure.Denial : null;
         var (source, target) = ((Name: NameOf(request.Client), flow.Source.Address), (Name: NameOf(request.Server), flow.Target.Address, flow.Port));
-        if (flow is { TranslatedSource: { } masqueraded, Target.Kind: TrafficEndKind.Pod })
-        {
-            if (denial?.Direction == PolicyDirection.Ingress)
-                source = (null, masqueraded);
-            else if (denial is not null && flow.Service is { Address: { } requested } service)
-                target = (null, requested, service.Port);
-        }
         var reason = prediction.Effect != Effect.Opened ? prediction.Reason : $"now: {evaluation.Team?.ReasonOf(failure!) ?? failure!.Reason}";
         var targetName = target.Name ?? request.Domains.FirstOrDefault() ?? $"{target.Address}";
         var port = new ConnectionTuple(source.Address, target.Address, flow.Protocol, target.Port).Service;

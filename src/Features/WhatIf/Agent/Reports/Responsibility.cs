@@ -70,7 +70,7 @@ internal sealed class Responsibility(Scenario scenario)
         var former = (isEgress ? before.Egress : before.Ingress)?.Rule;
         // If a rule allowed it before, the other policies that isolate the pod have changed nothing.
         var deciding = denial.Rule is { } rule ? [rule.Policy] : former is { Tier: PolicyTier.NetworkPolicy } ? [] : denial.IsolatingPolicies;
-        var hasOtherTarget = (before.Port, before.Server?.Pod?.Workload, before.IsMasqueraded) != (leg.Port, leg.Server?.Pod?.Workload, leg.IsMasqueraded);
+        var hasOtherTarget = (before.Port, before.Server?.Pod?.Workload) != (leg.Port, leg.Server?.Pod?.Workload);
         Pod?[] ends = [before.Client.Pod, leg.Client.Pod, before.Server?.Pod, leg.Server?.Pod];
         var selectors = new[] { former?.Policy, denial.Rule?.Policy }.Concat(denial.IsolatingPolicies).OfType<PolicyRef>().SelectMany(KeysOf).ToHashSet();
         return
@@ -78,7 +78,7 @@ internal sealed class Responsibility(Scenario scenario)
             .. deciding.Concat(former is null ? [] : [former.Policy]).SelectMany(policy => FieldsOf(IdOf(policy), PathsOf(direction))),
             .. OfLabels(ends, selectors.Contains),
             .. selectors.Contains(PodInfo.ServiceAccountKey) ? ends.SelectMany(pod => FieldsOf(pod?.Owner, "serviceAccountName")) : [],
-            .. hasOtherTarget ? OfService(service, "selector", "ports", "externalTrafficPolicy") : [],
+            .. hasOtherTarget ? OfService(service, "selector", "ports", "TrafficPolicy", "trafficDistribution", "service.kubernetes.io/topology") : [],
             .. former is { HasNamedPorts: true } || hasOtherTarget ? ends[2..].SelectMany(pod => FieldsOf(pod?.Owner, "ports")) : [],
             .. ends.SelectMany(pod => FieldsOf(pod?.Owner, "hostNetwork").Where(field => field.Change is not null)),
             .. ends.Any(pod => pod?.HasMoved == true) ? OfAddresses(ends) : [],

@@ -14,7 +14,7 @@ internal sealed class WhatIfReport(Evaluation evaluation)
 
     /// <summary>Parts of the paths of fields that matter for connections, and are not evaluated.</summary>
     private static readonly string[] s_unevaluatedServiceFields =
-        ["metadata.annotations", "loadBalancerClass", "publishNotReadyAddresses", "trafficDistribution", "sessionAffinity"];
+        ["metadata.annotations", "loadBalancerClass", "publishNotReadyAddresses", "sessionAffinity"];
 
     private readonly Responsibility _responsibility = new(evaluation.Scenario);
 
@@ -102,8 +102,7 @@ internal sealed class WhatIfReport(Evaluation evaluation)
 
     private IEnumerable<ChangeFinding> FromExposures()
     {
-        var proxy = evaluation.Records.Nodes.Select(node => node.Proxy).DefaultIfEmpty().Max();
-        var exposures = new ServiceExposure(Scenario, evaluation.Stages, proxy, evaluation.Team).Find(Scenario.NamespacesOf(Scenario.Changes.Values));
+        var exposures = new ServiceExposure(Scenario, evaluation.Stages, evaluation.Team).Find(Scenario.NamespacesOf(Scenario.Changes.Values));
         return from exposure in exposures
                group exposure by (exposure.Clients, exposure.Service.Id, Port: Service.NumberOf(exposure.Port)) into route
                let reason = $"reachable from outside the cluster, at {string.Join(" and ", route.Select(WayOf).Distinct())}"

@@ -15,7 +15,7 @@ internal sealed class EarlierRules
     public EarlierRules(Scenario scenario, IEnumerable<Pod> pods, ImmutableArray<Cidr> serviceCidrs)
     {
         (_nodes, _serviceCidrs) = (scenario.Nodes, serviceCidrs);
-        var objects = new ObjectSet(scenario.Live.Objects, ImmutableHashSet<ObjectId>.Empty, []);
+        var objects = new ObjectSet(scenario.Live.Objects, ImmutableHashSet<ObjectId>.Empty, [], scenario.Live.AssignedHints);
         // The last release enforces the allow rules of a policy in audit mode.
         foreach (var (id, policy) in objects.Policies.Where(entry => entry.Value.IsAudited).ToList())
         {
