@@ -19,7 +19,8 @@ public sealed class NodeNetworks : IEntity<NodeNetworks.State>
     /// <summary>Zone 0 is the host's own, and zone 1 is left to other users on the host.</summary>
     public const int FirstZone = 2;
 
-    public const int LastZone = 65_535;
+    /// <summary>The zones above it are those of interfaces on user-managed bridges.</summary>
+    public const int LastZone = 0xEFFF;
 
     /// <summary>The default network's zone. No other network gets it.</summary>
     public const int DefaultZone = 0xFAB;

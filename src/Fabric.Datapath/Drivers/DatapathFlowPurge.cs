@@ -9,7 +9,7 @@ namespace Fabric.Datapath.Drivers;
 /// one twice. The other keeps its old actions, a policy's verdict for example, for as long as packets match it. Lives on the event loop.
 /// </remarks>
 /// <param name="runDirectory">Where ovs-vswitchd has its control socket.</param>
-internal sealed class DatapathFlowPurge(string runDirectory, TimeProvider time)
+public sealed class DatapathFlowPurge(string runDirectory, TimeProvider time)
 {
     /// <summary>A purge sends the next packet of each flow through the slow path, so a burst of changes shares one.</summary>
     private static readonly TimeSpan Delay = TimeSpan.FromMilliseconds(500);

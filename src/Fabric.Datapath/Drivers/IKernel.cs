@@ -52,12 +52,6 @@ public interface IKernel
     /// <summary>Deletes running pods' outbound conntrack entries, so that the host chooses their SNAT address again. Connections to Services stay.</summary>
     void FlushOutboundConnections(ImmutableArray<IpAddress> addresses);
 
-    /// <summary>Reopens a pod's namespace, for the caller to dispose; null if the path is gone or refers to another namespace.</summary>
-    Task<Sandbox?> OpenSandboxAsync(SandboxRef sandbox, CancellationToken cancellationToken);
-
-    /// <summary>Atomically runs the nft commands that replace one interface's policy rules in a pod's namespace.</summary>
-    Task SetPoliciesAsync(Sandbox sandbox, string rules, CancellationToken cancellationToken);
-
     /// <summary>The pod's interface as it is now, or null if there is none of that name.</summary>
     Task<PodLinkStatus?> InspectAsync(AttachmentId attachment, Sandbox sandbox, CancellationToken cancellationToken);
 

@@ -147,17 +147,6 @@ public sealed class LinuxKernel : IKernel, IDisposable
 
     public void FlushOutboundConnections(ImmutableArray<IpAddress> addresses) => _connectionReaper.ScheduleOutboundFlush(addresses);
 
-    public Task<Sandbox?> OpenSandboxAsync(SandboxRef sandbox, CancellationToken cancellationToken) =>
-        RunAsync<Sandbox?>("open the namespace", () => LinuxSandbox.Find(sandbox) is { } ns ? new LinuxSandbox(ns, sandbox.Path) : null,
-            cancellationToken);
-
-    public Task SetPoliciesAsync(Sandbox sandbox, string rules, CancellationToken cancellationToken) =>
-        RunAsync("set policies", () =>
-        {
-            using var nft = Nftables.OpenIn(NamespaceOf(sandbox));
-            return nft.Run(rules);
-        }, cancellationToken);
-
     public Task<PodLinkStatus?> InspectAsync(AttachmentId attachment, Sandbox sandbox, CancellationToken cancellationToken) =>
         RunAsync("inspect", () => PodLink.Inspect(NamespaceOf(sandbox), attachment.IfName.Value) is { } actual
             ? new PodLinkStatus(

@@ -1,9 +1,5 @@
-using System.Collections.Immutable;
 using System.Net;
 using Fabric.Linux.Nftables;
-using Fabric.Messages;
-using Fabric.Policy;
-using Fabric.Policy.Agent;
 using Fabric.VirtualIps.Agent;
 
 namespace Fabric.Node.Tests.Pipeline;
@@ -28,21 +24,6 @@ public sealed class OlderNftTests
 
     [Fact]
     public void The_table_of_virtual_IPs_can_be_listed_by_an_older_nft() => AssertCompatible(VirtualIpFirewall.Render([("held4", "192.0.2.7")]));
-
-    [Fact]
-    public void The_table_of_a_pod_can_be_listed_by_an_older_nft()
-    {
-        var network = new NetworkName("ovs.lan");
-        var rule = new PolicyRule(1, new PolicyRef("MultiNetworkPolicy", "default", "db"), "ingress[0]", PolicyDirection.Ingress,
-            PolicyTier.NetworkPolicy, 0, PolicyAction.Accept, network, ["peers"], null);
-        var state = PolicyState.Empty with
-        {
-            Rules = ImmutableSortedDictionary<uint, PolicyRule>.Empty.Add(1, rule),
-            Sets = ImmutableSortedDictionary<string, ImmutableSortedSet<PolicyPeer>>.Empty.Add("peers", [PolicyPeer.Parse("192.0.2.0/24")]),
-        };
-
-        AssertCompatible(PodRuleset.Render(new InterfaceName("net1"), new("default", "db", network, false, true, false, [new AppliedRule(1)]), state));
-    }
 
     private static void AssertCompatible(string table)
     {

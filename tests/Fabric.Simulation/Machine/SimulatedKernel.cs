@@ -54,19 +54,6 @@ internal sealed class SimulatedKernel(SimulationRun run, SimulatedProcess proces
         await forwarding;
     }
 
-    public async Task<Sandbox?> OpenSandboxAsync(SandboxRef sandbox, CancellationToken cancellationToken)
-    {
-        await StepAsync("open the namespace", 0);
-        var pod = _state.Links.Values.Select(l => l.Pod).FirstOrDefault(p => p.Inode == sandbox.Inode && !p.IsGone);
-        return pod is null ? null : new SimulatedSandbox(_state, pod);
-    }
-
-    public async Task SetPoliciesAsync(Sandbox sandbox, string rules, CancellationToken cancellationToken)
-    {
-        // Nobody filters packets here.
-        await StepAsync("set policies", machine.Faults.KernelFails);
-    }
-
     public async Task<IAsyncEnumerable<MacAddress>> WatchMacAsync(
         AttachmentId attachment, Sandbox sandbox, CancellationToken cancellationToken)
     {

@@ -145,7 +145,8 @@ internal sealed class SimulatedNode : ICniExecutor
             AddClusterMember(services.AddFeatures(node.Options), node.Options, fold, store);
         else
             services.AddControlPlane().AddSingleton<IAddStep>(_machine.Annotations);
-        services.AddOvsCniPlugins().AddSingleton<IUserBridges>(new SimulatedUserBridges(_run, Process, _machine));
+        services.AddOvsCniPlugins().AddSingleton<IUserBridges>(new SimulatedUserBridges(_run, Process, _machine))
+            .AddSingleton<IPortFilters>(new SimulatedPortFilters());
         return services;
     }
 

@@ -40,7 +40,8 @@ public sealed record PortSpec(string Name)
     public ImmutableSortedDictionary<string, string> InterfaceExternalIds { get; init; } =
         ImmutableSortedDictionary<string, string>.Empty;
 
-    internal OvsdbRow PortColumns
+    /// <summary>The Port's row, without <c>interfaces</c>.</summary>
+    public OvsdbRow PortColumns
     {
         get
         {
@@ -51,7 +52,8 @@ public sealed record PortSpec(string Name)
         }
     }
 
-    internal OvsdbRow InterfaceColumns
+    /// <summary>The Interface's row.</summary>
+    public OvsdbRow InterfaceColumns
     {
         get
         {

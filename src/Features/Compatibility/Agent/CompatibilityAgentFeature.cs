@@ -3,6 +3,7 @@ using Fabric.Agent.Base;
 using Fabric.Agent.CniSpec;
 using Fabric.Agent.Features;
 using Fabric.Agent.Options;
+using Fabric.Datapath.Pipeline;
 using Fabric.Messages;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -15,6 +16,9 @@ namespace Fabric.Compatibility.Agent;
 public sealed class CompatibilityAgentFeature : AgentFeature
 {
     public override IEnumerable<OptionSpec> Options => CompatibilityOptions.Specs;
+
+    public override Reservations Reservations =>
+        new Reservations("Compatibility").Range(NumberKind.ConntrackZone, FilterPipeline.FirstZone, FilterPipeline.LastZone);
 
     public static IContribution[] ForAgent() =>
     [

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Fabric.Entities;
 using Fabric.Ovs.Ovsdb.OpenVSwitch;
 
 namespace Fabric.Compatibility.Agent;
@@ -10,13 +11,16 @@ internal static class BridgeSnapshot
     {
         var devices = view.Interfaces.Values.ToDictionary(i => i.Uuid, i => i.Name);
         var ports = view.Ports.Values.ToDictionary(p => p.Uuid, p => p.Name);
-        return view.Bridges.ToImmutableSortedDictionary(b => b.Key, b => new UserBridge(
-            b.Key, b.Value.DatapathType == "netdev", [.. view.PortsOf(b.Key).SelectMany(p => p.Interfaces).Select(i => devices[i])])
+        return view.Bridges.Where(b => FilterBridge.ZoneOf(b.Value) is null).ToImmutableSortedDictionary(b => b.Key, b => new UserBridge(
+            b.Key, b.Value.DatapathType == "netdev", [.. view.PortsOf(b.Key).SelectMany(DevicesOf)])
         {
             Ports = [.. view.PortsOf(b.Key).Select(p => new PortOnBridge(p.Name, p.Uuid, p.Vlans, p.ExternalIds, FaultOf(view, p.Name)))],
             Mirrors = [.. PortMirrors.ListMirrors(view, b.Value).Select(m => new MirrorOnBridge(m.Name, Names(m.Sources), Names(m.Destinations),
                 m.Output is { } output ? NameOf(output) : null))],
         }, StringComparer.Ordinal);
+
+        // The Port of a pod is named after its device, also if a filter bridge has that device.
+        IEnumerable<string> DevicesOf(PortRow port) => port.ExternalIds.ContainsKey(ExternalIds.Node) ? [port.Name] : port.Interfaces.Select(i => devices[i]);
 
         string NameOf(Guid port) => ports.GetValueOrDefault(port, "another port");
 

@@ -4,9 +4,9 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.Compatibility.Agent;
 
-/// <summary>Watches OVSDB for the names of all Open vSwitch bridges, regardless of their creator.</summary>
+/// <summary>Watches OVSDB for the names of all Open vSwitch bridges except filter bridges, regardless of their creator.</summary>
 /// <remarks>
-/// It has its own session, which monitors one column. So it is independent of the agent's main session, and works while that one waits for ovs-vswitchd.
+/// It has its own session, which monitors two columns. So it is independent of the agent's main session, and works while that one waits for ovs-vswitchd.
 /// While ovsdb-server is down, the last names stay valid, because its restart does not add or remove bridges. Lives on the event loop.
 /// </remarks>
 /// <param name="database">unix: and the absolute path of the database's socket.</param>
@@ -47,7 +47,7 @@ public sealed class BridgeWatch(string database, TimeProvider time, ILogger<Brid
     private async Task WatchAsync(CancellationToken cancellationToken)
     {
         await using var client = await OvsdbClient.ConnectAsync(database, "Open_vSwitch", time, s_options, cancellationToken);
-        await using var monitor = await client.MonitorAsync([new OvsdbMonitorTable("Bridge", ["name"])], cancellationToken);
+        await using var monitor = await client.MonitorAsync([new OvsdbMonitorTable("Bridge", ["name", "external_ids"])], cancellationToken);
         using var changes = monitor.Subscribe();
         while (await changes.Events.WaitToReadAsync(cancellationToken))
         {
@@ -63,7 +63,8 @@ public sealed class BridgeWatch(string database, TimeProvider time, ILogger<Brid
     private void ApplySnapshot(OvsdbSnapshot snapshot)
     {
         _fault = null;
-        var names = snapshot["Bridge"].Values.Select(b => b["name"].Text).OfType<string>().ToImmutableSortedSet(StringComparer.Ordinal);
+        var names = snapshot["Bridge"].Values.Where(b => b["external_ids"][FilterBridge.ZoneId] is null)
+            .Select(b => b["name"].Text).OfType<string>().ToImmutableSortedSet(StringComparer.Ordinal);
         if (Names is { } before && before.SetEquals(names))
             return;
         Names = names;

@@ -18,7 +18,7 @@ public interface IUserBridges
     /// <summary>The connected databases.</summary>
     ImmutableArray<string> Databases { get; }
 
-    /// <summary>All bridges by name.</summary>
+    /// <summary>All bridges by name, except filter bridges.</summary>
     Task<ImmutableSortedDictionary<string, UserBridge>> ReadAsync(string database, CancellationToken cancellationToken);
 
     /// <summary>Creates missing ports, and restores changed ports to the desired state. Returns after the commit.</summary>
@@ -42,7 +42,7 @@ public interface IUserBridges
     /// </remarks>
     Task UpdateMirrorsAsync(string database, MirrorChange change, CancellationToken cancellationToken);
 
-    /// <summary>Removes this node's ports for which <paramref name="shouldKeep"/> is false. Other ports are left alone.</summary>
+    /// <summary>Removes this node's ports for which <paramref name="shouldKeep"/> is false, with their filter bridges. Other ports are left alone.</summary>
     Task PrunePortsAsync(string database, Predicate<AttachmentId> shouldKeep, CancellationToken cancellationToken);
 
     /// <summary>Removes the port that ovs-cni created for a container's interface.</summary>
@@ -63,7 +63,7 @@ public interface IUserBridges
 
 /// <summary>A user-managed bridge.</summary>
 /// <param name="IsUserspace">Whether its datapath is <c>netdev</c>.</param>
-/// <param name="Devices">The names of its ports' interfaces.</param>
+/// <param name="Devices">The names of its ports' interfaces, and of the devices behind filter bridges.</param>
 public sealed record UserBridge(string Name, bool IsUserspace, ImmutableSortedSet<string> Devices)
 {
     public ImmutableArray<PortOnBridge> Ports { get; init; } = [];
@@ -98,7 +98,12 @@ public sealed record MirrorChange(string Bridge, string Port, bool IsConsumer, I
 /// <summary>The desired state of a pod's port on a user-managed bridge.</summary>
 /// <param name="Sandbox"><c>CNI_NETNS</c>.</param>
 /// <param name="Record">The attachment as JSON, from which a node that lost its journal rebuilds it.</param>
-public sealed record DesiredUserPort(InterfaceName Name, AttachmentId Attachment, string Sandbox, UserBridgePort Port, Func<string> Record);
+public sealed record DesiredUserPort(InterfaceName Name, AttachmentId Attachment, string Sandbox, UserBridgePort Port, Func<string> Record)
+{
+    /// <summary>Whether policies isolate the interface, so that a filter bridge must lie between its device and its port.</summary>
+    /// <remarks>Null while the policies are not known, as after the loss of the journal. A filter bridge then stays if there is one.</remarks>
+    public bool? IsFiltered { get; init; } = false;
+}
 
 /// <summary>The problems found on a port.</summary>
 /// <param name="Findings">One sentence for each problem.</param>

@@ -16,21 +16,22 @@ internal static class OvsCniParts
     public static IServiceCollection AddOvsCni(this IServiceCollection services, NodeOptions options)
     {
         services.AddOvsCniPlugins().AddSingleton(new WatchedPath(OvsCache.Folder))
-            .AddSingleton<IUserBridges>(s => new OvsUserBridges(options.OvsDb, options.NodeName, s.GetRequiredService<TimeProvider>()))
+            .AddSingleton(s => new OvsUserBridges(options.OvsDb, options.NodeName, s.GetRequiredService<TimeProvider>()))
+            .AddSingleton<IUserBridges>(s => s.GetRequiredService<OvsUserBridges>())
+            .AddSingleton<IPortFilters>(s => s.Create<OvsPortFilters>(options.OvsRunDir))
             .AddSingleton(s => new OvsCache(OvsCache.Folder, s.GetLogger<OvsCache>()));
         return options is { Kubernetes: not null, Compatibility.BridgeResources: { } resources }
             ? services.AddPart(s => s.Create<BridgeMarkerService>(resources)) : services;
     }
 
-    /// <summary>Adds the plugins that manage pods' ports and mirrors through the registered <see cref="IUserBridges"/>.</summary>
+    /// <summary>Adds the plugins that manage pods' ports and mirrors through <see cref="IUserBridges"/> and <see cref="IPortFilters"/>.</summary>
     public static IServiceCollection AddOvsCniPlugins(this IServiceCollection services) => services
         .AddSingleton<ConfigurationReader, OvsConfigurationReader>()
         .AddSingleton<IInterfacePlugin, OvsPlugin>()
         .AddSingleton<IChainedPlugin, OvsMirrorPlugin>()
         .AddSingleton<IPortDriver, UserBridgeDriver>()
         .AddSingleton<PortRecordReader>(s => token => s.GetRequiredService<IUserBridges>().ReadPortRecordsAsync("", token))
-        .AddPart<UserBridgeReconciler>()
-        .AddPart<UserPortPolicies>();
+        .AddPart<UserBridgeReconciler>();
 
     /// <summary>On uninstall, removes the cache and the marker's Node resources. The kubelet creates the cache folder even if ovs-cni never ran.</summary>
     public static HostCleanup Cleanup(RawOptions raw) => new()

@@ -22,12 +22,18 @@ public sealed class OvsUserBridges(string defaultEndpoint, NodeName node, TimePr
     /// <summary>How long an ovs-cni mirror may be empty before it counts as abandoned. ovs-cni adds its ports within milliseconds.</summary>
     private static readonly TimeSpan EmptyMirrorGracePeriod = TimeSpan.FromSeconds(1);
 
+    /// <summary>A running ovs-vswitchd creates a bridge within milliseconds.</summary>
+    private static readonly TimeSpan NewBridgeTimeout = TimeSpan.FromSeconds(2);
+
     private readonly SortedDictionary<string, Task<WatchedBridges>> _databases = new(StringComparer.Ordinal);
     private readonly PortMirrors _mirrors = new(node);
 
     public Action? Changed { get; set; }
 
     public ImmutableArray<string> Databases => [.. _databases.Keys];
+
+    /// <summary>The filter bridges that were given a conntrack zone which has not been flushed since.</summary>
+    internal HashSet<string> UnflushedFilters { get; } = [];
 
     public Task<ImmutableSortedDictionary<string, UserBridge>> ReadAsync(string database, CancellationToken cancellationToken) =>
         RunAsync(database, "read the bridges", (db, _) => Task.FromResult(BridgeSnapshot.Of(db.View)), cancellationToken);
@@ -37,10 +43,12 @@ public sealed class OvsUserBridges(string defaultEndpoint, NodeName node, TimePr
         RunLockedAsync(database, "keep ports", async (db, watched) =>
         {
             var desired = ports();
+            var filterRows = desired.Where(p => p.IsFiltered != false).SelectMany(p => new FilterBridge(p.Name).RowNames);
             watched.Bridges = watched.Bridges.Union(desired.Select(p => p.Port.Bridge));
-            watched.Ports = watched.Ports.Union(desired.Select(p => p.Name.Value));
+            watched.Rows = watched.Rows.Union(desired.Select(p => p.Name.Value)).Union(filterRows);
             var comparison = new UserPortComparison(db.View, node);
             var repairs = desired.Select(comparison.Compare).OfType<UserPortRepair>().ToImmutableArray();
+            UnflushedFilters.UnionWith(comparison.NewFilters);
             await CommitIfAnyAsync(db, comparison.Transaction, cancellationToken);
             // A lost port has also lost its mirror roles. As with ovs-cni, other external changes to a mirror are preserved.
             foreach (var port in desired.Where(p => repairs.Any(r => r.WasCreated && r.Attachment == p.Attachment)))
@@ -75,7 +83,30 @@ public sealed class OvsUserBridges(string defaultEndpoint, NodeName node, TimePr
                 throw new SwitchException($"open port {name}", row["error"].Text is { Length: > 0 } error ? error : "Open vSwitch could not open the device",
                     isTransient: false);
             }
-            return new UserPort((int)ofPort, db.View.Interfaces[name.Value].Uuid.ToString());
+            var view = db.View;
+            var onUserBridge = view.Interfaces.GetValueOrDefault(new FilterBridge(name).Patch) ?? view.Interfaces[name.Value];
+            return new UserPort((int)(onUserBridge.OfPort ?? ofPort), onUserBridge.Uuid.ToString());
+        }, cancellationToken);
+
+    /// <summary>Waits until ovs-vswitchd has created the filter bridge of a device.</summary>
+    /// <returns>Null if the device has none.</returns>
+    internal Task<BridgeRow?> FindFilterAsync(string database, InterfaceName device, CancellationToken cancellationToken) =>
+        RunAsync(database, $"open the filter bridge of {device}", async (db, _) =>
+        {
+            var filter = new FilterBridge(device);
+            if (db.View.Bridges.GetValueOrDefault(filter.Name) is not { } bridge || FilterBridge.ZoneOf(bridge) is null)
+                return null;
+            using var deadline = new CancellationTokenSource(NewBridgeTimeout, time);
+            using var linked = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellationToken);
+            try
+            {
+                await db.WaitForOfportAsync(filter.NetworkPort, linked.Token);
+                return bridge;
+            }
+            catch (OperationCanceledException e) when (!cancellationToken.IsCancellationRequested)
+            {
+                throw new SwitchException("open a filter bridge", $"bridge {filter.Name} does not come up; is ovs-vswitchd running?", isTransient: true, e);
+            }
         }, cancellationToken);
 
     public async Task UpdateMirrorsAsync(string database, MirrorChange change, CancellationToken cancellationToken)
@@ -109,16 +140,18 @@ public sealed class OvsUserBridges(string defaultEndpoint, NodeName node, TimePr
         RunLockedAsync(database, "remove ports", async (db, watched) =>
         {
             var view = db.View;
-            foreach (var port in view.Ports.Values.Where(p => p.ExternalIds.GetValueOrDefault(ExternalIds.Node) == node.Value))
+            foreach (var port in view.Ports.Values.Where(p => IsObsolete(p.ExternalIds)))
             {
-                if (AttachmentId.TryParse(port.ExternalIds.GetValueOrDefault(ExternalIds.Attachment), CultureInfo.InvariantCulture, out var attachment)
-                    && !shouldKeep(attachment))
-                {
-                    await RemoveAsync(db, view, port, cancellationToken);
-                    watched.Ports = watched.Ports.Remove(port.Name);
-                }
+                await RemoveAsync(db, view, port, cancellationToken);
+                watched.Rows = watched.Rows.Remove(port.Name).Except(new FilterBridge(new InterfaceName(port.Name)).RowNames);
             }
+            foreach (var filter in view.Bridges.Values.Where(b => FilterBridge.ZoneOf(b) is not null && IsObsolete(b.ExternalIds)))
+                await db.CommitAsync(OpenVSwitchTransactions.RemoveBridge(filter), cancellationToken);
             return true;
+
+            bool IsObsolete(ImmutableSortedDictionary<string, string> ids) => ids.GetValueOrDefault(ExternalIds.Node) == node.Value
+                && AttachmentId.TryParse(ids.GetValueOrDefault(ExternalIds.Attachment), CultureInfo.InvariantCulture, out var attachment)
+                && !shouldKeep(attachment);
         }, cancellationToken);
 
     public Task<string?> RemoveOvsCniPortAsync(
@@ -153,7 +186,9 @@ public sealed class OvsUserBridges(string defaultEndpoint, NodeName node, TimePr
 
     public async ValueTask DisposeAsync()
     {
-        foreach (var database in _databases.Values.Where(d => d.IsCompletedSuccessfully))
+        var connected = _databases.Values.Where(d => d.IsCompletedSuccessfully).ToArray();
+        _databases.Clear();
+        foreach (var database in connected)
             await (await database).DisposeAsync();
     }
 

@@ -9,8 +9,8 @@ namespace Fabric.Compatibility.Agent;
 /// <summary>Attaches pods to user-managed Open vSwitch bridges, and detaches them.</summary>
 /// <remarks>Lives on the event loop. Every call may be repeated, and may find its work partly done after a crash.</remarks>
 public sealed class UserBridgeDriver(
-    IKernel kernel, AttachmentSteps steps, PodLinkQueue links, IUserBridges bridges, UserPortPolicies policies, NodeProjection projection,
-    Sandboxes sandboxes, TimeProvider time) : IPortDriver
+    IKernel kernel, AttachmentSteps steps, PodLinkQueue links, IUserBridges bridges, UserBridgeReconciler reconciler, IPortFilters filters,
+    NodeProjection projection, Sandboxes sandboxes, TimeProvider time) : IPortDriver
 {
     /// <summary>The attach calls in progress.</summary>
     private readonly Dictionary<AttachmentId, (CancellationTokenSource Cancellation, Task Ended)> _attaching = [];
@@ -30,13 +30,13 @@ public sealed class UserBridgeDriver(
         {
             await steps.CreateAsync(request, call.Attachment, call.Attempt, async (link, beginStep) =>
             {
-                beginStep("policies");
-                await policies.ApplyAsync(link.Port, link.Sandbox, token);
                 beginStep("port");
-                var desired = UserBridgeReconciler.DesiredPortOf(link.Port);
+                var desired = reconciler.DesiredPortOf(link.Port);
                 if (await bridges.EnsurePortsAsync(desired.Port.Database, () => IsDesired(call) ? [desired] : [], token) is [{ Fault: { } fault }])
                     throw new SwitchException("add the port", fault, isTransient: false);
                 var opened = await WhenUpAsync(desired, token);
+                beginStep("policies");
+                await filters.ApplyAsync(link.Port.Request!, token);
                 var forwardingAt = time.GetUtcNow();
                 beginStep("announcement");
                 if (link.Created.PodIfIndex > 0)
@@ -95,7 +95,6 @@ public sealed class UserBridgeDriver(
         {
             beginStep("namespace");
             await CancelAttachAsync(call.Attachment).WaitAsync(token);
-            await policies.WhenNamespaceIdleAsync(call.Attachment).WaitAsync(token);
             beginStep("port");
             // Remove the port first: Open vSwitch would log an error for each port whose device vanishes.
             await bridges.PrunePortsAsync(port.Request!.UserBridge?.Database ?? "", a => a != call.Attachment, token);

@@ -22,8 +22,8 @@ internal sealed class WatchedBridges : IAsyncDisposable
     /// <summary>The bridges of the managed ports.</summary>
     public ImmutableSortedSet<string> Bridges { get; set; } = [];
 
-    /// <summary>The names of the managed ports, which are also the names of their interfaces.</summary>
-    public ImmutableSortedSet<string> Ports { get; set; } = [];
+    /// <summary>The names of the managed ports, which are also the names of their devices, and of the rows of their filter bridges.</summary>
+    public ImmutableSortedSet<string> Rows { get; set; } = [];
 
     /// <summary>Completes when the last requested change is done.</summary>
     public Task LastChange { get; set; } = Task.CompletedTask;
@@ -55,13 +55,14 @@ internal sealed class WatchedBridges : IAsyncDisposable
 
     private bool IsRelevant(OvsdbRowChange change)
     {
-        var names = change.Table switch
+        return IsWatched(NameOf(change.Before)) || IsWatched(NameOf(change.After));
+
+        bool IsWatched(string name) => change.Table switch
         {
-            "Bridge" => Bridges,
-            "Port" or "Interface" => Ports,
-            _ => [],
+            "Bridge" => Bridges.Contains(name) || Rows.Contains(name),
+            "Port" or "Interface" => Rows.Contains(name),
+            _ => false,
         };
-        return names.Contains(NameOf(change.Before)) || names.Contains(NameOf(change.After));
     }
 
     private static string NameOf(OvsdbRow? row) => row?["name"].Text ?? "";

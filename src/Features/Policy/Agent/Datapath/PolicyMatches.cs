@@ -5,7 +5,7 @@ using Fabric.Ovs.OpenFlow;
 namespace Fabric.Policy.Agent;
 
 /// <summary>Matches on the original direction of a packet's connection. Replies and ICMP errors match like the connection's first packet.</summary>
-internal static class PolicyMatches
+public static class PolicyMatches
 {
     // The original-direction fields exist only for a packet that belongs to a tracked connection.
     private static readonly Match Tracked = Match.Any.CtState(CtStates.Trk, CtStates.Inv);
@@ -64,7 +64,7 @@ internal static class PolicyMatches
         : Tracked.Ip().CtNwDst(block.Network.ToIPAddress(), block.PrefixLength);
 
     /// <summary>Splits a port range into the fewest value/mask pairs.</summary>
-    private static IEnumerable<(ushort Value, ushort Mask)> SplitIntoMasks(int first, int last)
+    public static IEnumerable<(ushort Value, ushort Mask)> SplitIntoMasks(int first, int last)
     {
         while (first <= last)
         {
