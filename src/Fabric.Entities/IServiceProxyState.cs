@@ -11,6 +11,9 @@ public interface IServiceProxyState : IStateSlice
     /// <summary>Whether it has read the cluster's Services since the agent started.</summary>
     bool HasSynced { get; }
 
+    /// <summary>The ClusterIPs, external IPs and LoadBalancer IPs that it serves.</summary>
+    IEnumerable<IpAddress> Addresses { get; }
+
     /// <summary>The endpoints of the API server's Service.</summary>
     IEnumerable<(IpAddress Address, ushort Port)> ApiServers { get; }
 }

@@ -60,6 +60,8 @@ public sealed class ServiceState : IServiceProxyState, IPeerPathSource
     /// <summary>All frontends, sorted by id.</summary>
     public IEnumerable<ServiceFrontend> Frontends => _pages.Where(page => page is not null).SelectMany(page => page!).OfType<ServiceFrontend>();
 
+    IEnumerable<IpAddress> IServiceProxyState.Addresses => Frontends.SelectMany(f => f.Addresses).Select(a => a.Address);
+
     IEnumerable<(IpAddress Address, ushort Port)> IServiceProxyState.ApiServers =>
         Frontends.Where(f => (f.Namespace, f.Name) is ("default", "kubernetes")).SelectMany(f => f.Endpoints).Select(e => (e.Address, e.Port));
 

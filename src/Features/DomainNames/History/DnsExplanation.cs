@@ -25,7 +25,7 @@ internal sealed record DnsExplanation(PastNode Node, AttachmentId Pod, Connectio
             ? "the pod must resolve an allowed name before it connects, or allow only this address and port by an ipBlock" : null,
     };
 
-    private bool IsTargetInCluster => InClusterAddresses.None.Update(Node.State).Contains(Connection.Target);
+    private bool IsTargetInCluster => InClusterAddresses.AsRecorded(Node.State).Contains(Connection.Target);
 
     /// <summary>The names in the pod's rules.</summary>
     private IEnumerable<string> Patterns => Verdict?.Pod.Rules.Select(r => Node.State.Policies.Rules.GetValueOrDefault(r.Rule)?.Domain).OfType<string>() ?? [];

@@ -17,8 +17,7 @@ internal sealed class DnsTrace : ITraceStep
             return [];
 
         var all = DomainClauses.FromFlows(recorded.All, state.Policies);
-        // The releases that had these sets let names allow the cluster's addresses too.
-        var cluster = state.Policies.Sets.Keys.Any(ServiceSets.IsServiceSet) ? InClusterAddresses.None : InClusterAddresses.None.Update(state);
+        var cluster = InClusterAddresses.AsRecorded(state);
         return state.Dns.Pods.Where(pod => state.Ports.GetValueOrDefault(pod.Key) is { IsDesired: true }).SelectMany(pod => FlowsOf(pod.Key, pod.Value));
 
         IEnumerable<Flow> FlowsOf(AttachmentId attachment, PodAnswers answers)

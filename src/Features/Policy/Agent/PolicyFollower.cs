@@ -161,7 +161,7 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
         {
             await TaskGroup.RunAsync(token =>
                 [
-                    _objects.RunAsync(_queue.Add, token), _peers.RunAsync(token), _faults.RunAsync(token), 
+                    _objects.RunAsync(_queue.Add, token), _peers.RunAsync(token), _faults.RunAsync(token),
                     _knownPods.CacheChanged.SubscribeAsync(_queue.Add, token), _admission.FetchUnknownPodsAsync(_knownPods, _queue.Add, token),
                     _gate.RunAsync(RequestFinalization, token), _queue.RunAsync(ReconcileAsync, token),
                 ], cancellationToken);

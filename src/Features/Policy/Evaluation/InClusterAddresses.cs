@@ -23,6 +23,9 @@ public sealed class InClusterAddresses
 
     public static InClusterAddresses None { get; } = new(NodeState.Initial);
 
+    /// <summary>The addresses that names did not allow in a recorded state. The last release, which had <see cref="ServiceSets"/>, let them allow all.</summary>
+    public static InClusterAddresses AsRecorded(NodeState state) => ServiceSets.AreIn(state.Policies) ? None : new(state);
+
     /// <summary>All addresses that pods may have, including IP pools and the pod CIDRs of other plugins' nodes.</summary>
     public static ImmutableArray<Cidr> PodNetworkOf(NodeState state) => state.Bridge.Configured is { } bridge
         ? [.. bridge.ClusterCidrs, .. state.Tunnels.Values.Where(t => t.Key is not null).SelectMany(t => t.PodCidrs)]

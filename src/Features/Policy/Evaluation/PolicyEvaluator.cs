@@ -26,7 +26,7 @@ public sealed class PolicyEvaluator(PolicyState state)
     /// <summary>Evaluates new connections as a node does, with the names that its pods have resolved.</summary>
     public static PolicyEvaluator Of(NodeState node) => new(node.Policies)
     {
-        Cluster = InClusterAddresses.None.Update(node),
+        Cluster = InClusterAddresses.AsRecorded(node),
         NamesOf = connection => InstalledFeatures.Of<IResolvedNames>().SelectMany(feature => feature.NamesOf(node, connection)),
     };
 

@@ -40,7 +40,7 @@ public static class PolicyRemedy
     /// <param name="peer">Null if the peer is not a pod.</param>
     public static string? ForPeer(PolicyVerdict verdict, PodInfo? peer)
     {
-        if (!NeedsRule(verdict))
+        if (!NeedsRule(verdict) || verdict.Service is not null)
             return For(verdict);
         return RuleFor(verdict, peer) is { } rule
             ? $"{AddRule(verdict, rule)}{(WarningFor(peer) is { } warning ? $" ({warning})" : "")}"

@@ -19,11 +19,18 @@ public sealed record PolicyVerdict(
     /// <summary>The policies that isolate the pod in this direction, including those without rules.</summary>
     public ImmutableArray<PolicyRef> IsolatingPolicies { get; init; } = [];
 
+    /// <summary>In a state of the last release: the pod's connection to a Service that forwards to the target of <see cref="Connection"/>.</summary>
+    public ConnectionTuple? Service { get; init; }
+
     /// <summary>Whether a denied egress connection is known to go to the API server.</summary>
     public bool IsToApiServer { get; init; }
 
     /// <summary>The reason for the verdict, worded to follow "dropped: ".</summary>
-    public string Reason => Outcome switch
+    public string Reason => Service is { } service
+        ? $"{Decision}; the Service at {service.Target} port {service.Port} forwards to {Connection.Target} port {Connection.Port}"
+        : Decision;
+
+    private string Decision => Outcome switch
     {
         PolicyOutcome.NotSelected => $"no policy selects pod {Pod.Key} for {EnumNames.Of(Direction)}",
         PolicyOutcome.Accepted => Rule?.Domain is { } domain ? $"allowed by {Rule}, for {domain}" : $"allowed by {Rule}",

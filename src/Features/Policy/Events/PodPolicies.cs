@@ -6,7 +6,7 @@ namespace Fabric.Policy;
 
 /// <summary>The policies that apply to one pod of the node. A pod that no policy selects has no such record.</summary>
 /// <param name="Network">The virtual network whose interfaces this is about; null: the default network.</param>
-/// <param name="AwaitsPolicies">The pod's policies are not known yet, so it can only communicate with its own node.</param>
+/// <param name="AwaitsPolicies">The pod's policies are not known yet, so only its own node can reach it.</param>
 /// <param name="IsIngressIsolated">A NetworkPolicy selects it for ingress, so traffic that no rule allows is dropped.</param>
 public sealed record PodPolicies(
     [property: Redact(Sensitive.Namespace)] string Namespace,

@@ -29,7 +29,7 @@ public sealed record PoliciesResult(
 
 /// <summary>A pod that a policy selects, or whose policies are not known yet.</summary>
 /// <param name="Network">The virtual network whose interfaces this is about; null: the default network.</param>
-/// <param name="Closed">The pod's policies are not known yet, so it can only communicate with its own node.</param>
+/// <param name="Closed">The pod's policies are not known yet, so only its own node can reach it.</param>
 /// <param name="IngressIsolated">Traffic to the pod is dropped unless a rule allows it.</param>
 /// <param name="EgressIsolated">Traffic from the pod is dropped unless a rule allows it.</param>
 public sealed record SelectedPodEntry(

@@ -18,6 +18,8 @@ internal sealed class PolicyCauses(NodeHistory history)
     {
         var rules = verdict.Pod.Rules.Select(r => r.Rule).ToHashSet();
         var sets = rules.SelectMany(id => state.Policies.Rules.GetValueOrDefault(id)?.UsedSets ?? []).ToHashSet(StringComparer.Ordinal);
+        if (verdict.Service is { } service)
+            sets.Add(ServiceSets.NameOf(service));
         var peer = verdict.Direction == PolicyDirection.Ingress ? verdict.Connection.Source : verdict.Connection.Target;
         var checks = 0;
         foreach (var stream in await history.ListStreamsAsync(ObservedPolicies.Prefix, cancellationToken))
@@ -61,7 +63,7 @@ internal sealed class PolicyCauses(NodeHistory history)
                 || hasIsolated && isAboutPod && verdict.IsolatingPolicies.Contains(policy);
         }
         return isAboutPod || cause.Sets.Any(set => set.Added.Concat(set.Removed).Any(member => member.Block.Contains(peer))
-            && deciding.Any(rule => rule.UsedSets.Contains(set.Set)));
+            && (ServiceSets.IsServiceSet(set.Set) || deciding.Any(rule => rule.UsedSets.Contains(set.Set))));
     }
 
     /// <summary>Whether the connection was blocked for the same reason before an event, in which case the event changed something unrelated.</summary>
@@ -85,7 +87,7 @@ internal sealed class PolicyCauses(NodeHistory history)
             return null;
         }
         return before.Policies.Pods.GetValueOrDefault(verdict.Pod.Key) is { } pod
-            ? new PolicyEvaluator(before.Policies).Evaluate(pod, verdict.Direction, verdict.Connection)
+            ? TracedVerdicts.Evaluate(new PolicyEvaluator(before.Policies), before, pod, verdict.Direction, verdict.Service ?? verdict.Connection)
             : null;
     }
 }

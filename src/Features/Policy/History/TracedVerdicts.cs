@@ -1,5 +1,6 @@
 using Fabric.Entities;
 using Fabric.History;
+using Fabric.Messages;
 
 namespace Fabric.Policy;
 
@@ -11,7 +12,7 @@ public static class TracedVerdicts
         (direction == PolicyDirection.Egress ? ends.Source : ends.Target) is { } end
         && state.Ports.GetValueOrDefault(end)?.Request is { Pod: { } pod } request
         && state.Policies.Pods.GetValueOrDefault(PodPolicies.KeyOf(pod.Namespace, pod.Name, request.Virtual?.Network)) is { } policies
-            ? WithApiServer(PolicyEvaluator.Of(state).Evaluate(policies, direction, ends.Connection), state)
+            ? Evaluate(PolicyEvaluator.Of(state), state, policies, direction, ends.Connection)
             : null;
 
     /// <summary>Why a flow table drops the connection's packets; null if it is not a policy table, or if the rules would allow them.</summary>
@@ -25,6 +26,10 @@ public static class TracedVerdicts
         > (byte)PipelineTable.Forward and < (byte)PipelineTable.Commit => PolicyDirection.Ingress,
         _ => null,
     };
+
+    /// <summary>The verdict of the flows that a recorded state had.</summary>
+    internal static PolicyVerdict Evaluate(PolicyEvaluator evaluator, NodeState state, PodPolicies pod, PolicyDirection direction, ConnectionTuple connection) =>
+        LegacyServiceVerdicts.Evaluate(evaluator, state, pod, direction, connection) ?? WithApiServer(evaluator.Evaluate(pod, direction, connection), state);
 
     private static PolicyVerdict WithApiServer(PolicyVerdict verdict, NodeState state) =>
         verdict is { IsAllowed: false, Direction: PolicyDirection.Egress, Pod.Network: null, Connection: var connection }

@@ -125,7 +125,7 @@ public sealed partial class DomainClientTests(DomainLab lab)
     {
         Skip.If(lab.Second.Options["datapath-type"] != "system", "kube-proxy can delete only the kernel's entries");
         await using var pod = await lab.AddPodAsync(lab.Second, "slow.test");
-        var (family, asked) = (v6 ? "ip6" : "ip", ClusterDns(v6));
+        var (family, asked) = (v6 ? "ip6" : "ip", OtherProxyDns(v6));
         // The host translates this pod's queries to the scripted resolver, as kube-proxy does for an endpoint.
         lab.Second.Namespace.Run("nft", $"add table {family} slow; add chain {family} slow in {{ type nat hook prerouting priority -150; }}; "
             + $"add rule {family} slow in {family} saddr {pod.Ip(v6)} {family} daddr {asked} dnat to {Scripted(v6)}");

@@ -5,7 +5,7 @@ using Fabric.Lab;
 namespace Fabric.EndToEnd;
 
 /// <summary>
-/// Two dual-stack nodes. The first serves Services itself and has a NodeLocal cache; the second has kube-proxy, and records all pods' answers. CoreDNS
+/// Two dual-stack nodes. The first serves all Services and has a NodeLocal cache; the second runs beside kube-proxy, and records all pods' answers. CoreDNS
 /// runs in a pod on the first. The underlay is the Internet: it has all of 198.18.0.0/15 and fd00:77::/64, and further resolvers.
 /// </summary>
 public class DomainLab : KubernetesLab
@@ -23,8 +23,8 @@ public class DomainLab : KubernetesLab
 
     public DomainLab()
         : base(2, isStore: false, ("pod-cidr-source", "kubernetes"), ("cluster-cidr", ClusterCidrs), ("service-cidr", "10.96.0.0/16,fd00:10:96::/112"),
-            ("dns-resolvers", $"auto,{Scripted(v6: false)},{Scripted(v6: true)}"), ("dns-grace-period", "8s"), ("dns-max-addresses", $"{MaxAddresses}"),
-            ("remoting-address", ""), ("log-level", "information")) => HasIpv6Underlay = true;
+            ("dns-resolvers", $"auto,{Scripted(v6: false)},{Scripted(v6: true)},{OtherProxyDns(v6: false)},{OtherProxyDns(v6: true)}"),
+            ("dns-grace-period", "8s"), ("dns-max-addresses", $"{MaxAddresses}"), ("remoting-address", ""), ("log-level", "information")) => HasIpv6Underlay = true;
 
     internal InternetServers Internet { get; private set; } = null!;
 
@@ -36,6 +36,9 @@ public class DomainLab : KubernetesLab
     protected override string? Missing => base.Missing ?? LabKubernetes.MissingWith("kube-proxy");
 
     internal static string ClusterDns(bool v6) => v6 ? "fd00:10:96::a" : "10.96.0.10";
+
+    /// <summary>A trusted ClusterIP that the bridge does not translate.</summary>
+    internal static string OtherProxyDns(bool v6) => v6 ? "fd00:10:96::35" : "10.96.0.53";
 
     /// <summary>A trusted resolver outside the cluster.</summary>
     internal static string Scripted(bool v6) => v6 ? "fd00:90::c9" : "10.90.0.201";
@@ -74,7 +77,7 @@ public class DomainLab : KubernetesLab
     protected override void Prepare(EndToEndNode node)
     {
         base.Prepare(node);
-        (node.Options["services"], node.Options["dns-records"]) = node.Lab.Index == 1 ? ("all", "off") : ("off", "on");
+        (node.Options["services"], node.Options["dns-records"]) = node.Lab.Index == 1 ? ("all", "off") : ("pods", "on");
         (node.Options["metrics-address"], node.Options["lease-duration"]) = ("127.0.0.1:9476", "60s");
     }
 

@@ -1,8 +1,10 @@
+using System.Net;
+using System.Net.Sockets;
 using Fabric.Lab;
 
 namespace Fabric.EndToEnd;
 
-/// <summary>What becomes of isolated pods' connections when Open vSwitch restarts, or the node gets another address.</summary>
+/// <summary>What becomes of isolated pods' connections when Open vSwitch restarts, or the bridge takes over their Service.</summary>
 public sealed partial class PolicyAgentTests
 {
     /// <summary>Linux gives clients such ports, and gRPC its servers.</summary>
@@ -54,22 +56,42 @@ public sealed partial class PolicyAgentTests
     });
 
     [SkippableFact]
-    public Task An_isolated_pod_reaches_its_node_at_addresses_that_come_later_and_nothing_behind_it() => lab.TestAsync(async () =>
+    public Task A_connection_that_kube_proxy_translates_goes_on_while_the_rules_allow_its_server() => lab.TestAsync(async () =>
     {
-        lab.PutEgressPolicy("");
+        Skip.If(LabKubeProxy.Missing(KubeProxyMode.Nftables) is not null, LabKubeProxy.Missing(KubeProxyMode.Nftables));
+        const string ClusterIp = "10.96.0.78";
+        var server = lab.Second.Lab.Address;
+        using var deadline = new CancellationTokenSource(Long);
+        using var proxy = new LabKubeProxy(lab.First.Lab, KubeProxyMode.Nftables);
+        proxy.Program([new KubeProxyService("default/earlier:sql", ClusterIp, 443, new KubeProxyEndpoint($"{server}", 5432, lab.Second.Lab.Name))]);
+        using var listener = LabTraffic.Open(lab.Second.Namespace, AddressFamily.InterNetwork, SocketType.Stream);
+        listener.Bind(new IPEndPoint(server, 5432));
+        listener.Listen();
+        using var client = await lab.AttachAsync(lab.First, "client-h", "client");
+        // The bridge does not know the Service yet, as before an upgrade.
+        using var socket = LabTraffic.Open(client.Namespace, AddressFamily.InterNetwork, SocketType.Stream);
+        await socket.ConnectAsync(IPAddress.Parse(ClusterIp), 443, deadline.Token);
+        using var accepted = await listener.AcceptAsync(deadline.Token);
+        lab.PutService("earlier", ClusterIp, server);
+        await lab.First.CrashAndRestartAsync();
         try
         {
-            const string Later = "198.51.100.77";
-            using var client = await lab.AttachAsync(lab.First, "client-h", "client");
-            await LabWait.UntilAsync(() => Task.FromResult(!client.Pings(lab.Second.Lab.Address.ToString())), "the policy is applied", Long);
-            lab.First.Namespace.Ip("address", "add", $"{Later}/32", "dev", "lo");
-            await LabWait.UntilAsync(() => Task.FromResult(client.Pings(Later)), "the new address is the node's", Long);
-            Assert.False(client.Pings(lab.Second.Lab.Address.ToString()));
-            lab.First.Namespace.Ip("address", "delete", $"{Later}/32", "dev", "lo");
+            lab.PutEgressPolicy($"{server}/32");
+            await LabWait.UntilAsync(() => Task.FromResult(!client.Pings($"{lab.First.Lab.Address}")), "the pod is isolated", Long);
+            Assert.True(await ArrivesAsync(socket, accepted, Long) && await ArrivesAsync(accepted, socket, Long));
+
+            lab.PutEgressPolicy("10.96.0.0/12");
+            await LabWait.UntilAsync(async () => !await ArrivesAsync(socket, accepted, TimeSpan.FromSeconds(2)), "a rule for the ClusterIP does not keep it", Long);
         }
         finally
         {
             await lab.DeletePolicyAsync();
+        }
+
+        static async Task<bool> ArrivesAsync(Socket from, Socket to, TimeSpan within)
+        {
+            await from.SendAsync(new byte[1]);
+            return to.Poll(within, SelectMode.SelectRead) && await to.ReceiveAsync(new byte[1]) == 1;
         }
     });
 }

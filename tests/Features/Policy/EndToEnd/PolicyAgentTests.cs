@@ -93,18 +93,18 @@ public sealed class PolicyLab() : KubernetesLab(2, isStore: false,
         spec: {podSelector: {matchLabels: {app: client}}, policyTypes: [Egress], egress: [{{{(to.Length == 0 ? "" : $"{{to: [{{ipBlock: {{cidr: {to}}}}}]}}")}}}]}
         """);
 
-    /// <summary>The Service 10.96.0.77, port 443, as somebody writes it for a database outside.</summary>
-    public void PutServiceFor(params IPAddress[] endpoints) => Server.Apply($$$"""
+    /// <summary>A Service with the port 443, as written by hand for a database outside.</summary>
+    public void PutService(string name, string clusterIp, IPAddress endpoint) => Server.Apply($$$"""
         apiVersion: v1
         kind: Service
-        metadata: {name: outside, namespace: default}
-        spec: {clusterIP: 10.96.0.77, clusterIPs: [10.96.0.77], ports: [{name: sql, port: 443}]}
+        metadata: {name: {{{name}}}, namespace: default}
+        spec: {clusterIP: {{{clusterIp}}}, clusterIPs: [{{{clusterIp}}}], ports: [{name: sql, port: 443}]}
         ---
         apiVersion: discovery.k8s.io/v1
         kind: EndpointSlice
-        metadata: {name: outside, namespace: default, labels: {kubernetes.io/service-name: outside}}
+        metadata: {name: {{{name}}}, namespace: default, labels: {kubernetes.io/service-name: {{{name}}} }}
         addressType: IPv4
-        endpoints: [{addresses: [{{{string.Join(", ", (object[])endpoints)}}}]}]
+        endpoints: [{addresses: [{{{endpoint}}}]}]
         ports: [{name: sql, port: 5432}]
         """);
 
@@ -266,24 +266,21 @@ public sealed partial class PolicyAgentTests(PolicyLab lab) : IClassFixture<Poli
     });
 
     [SkippableFact]
-    public Task An_isolated_pod_reaches_a_service_outside_only_if_its_policies_allow_each_endpoint() => lab.TestAsync(async () =>
+    public Task An_isolated_pod_reaches_a_service_outside_only_if_its_policies_allow_the_endpoint() => lab.TestAsync(async () =>
     {
-        Skip.If(LabKubeProxy.Missing(KubeProxyMode.Nftables) is not null, LabKubeProxy.Missing(KubeProxyMode.Nftables));
         var outside = lab.Second.Lab.Address;
-        using var proxy = new LabKubeProxy(lab.First.Lab, KubeProxyMode.Nftables);
-        proxy.Program([new KubeProxyService("default/outside:sql", "10.96.0.77", 443, new KubeProxyEndpoint($"{outside}", 5432, lab.Second.Lab.Name))]);
         using var server = LabTraffic.Serve(lab.Second.Namespace, 5432, "outside");
         using var client = await lab.AttachAsync(lab.First, "client-g", "client");
-        lab.PutServiceFor(outside);
+        await ChangesAsync(() => lab.PutService("outside", "10.96.0.77", outside), reaches: true, "the Service is served");
         Assert.Equal($"outside {lab.First.Lab.Address}", await LabTraffic.AskAsync(client.Namespace, "10.96.0.77", 443));
         try
         {
             await ChangesAsync(() => lab.PutEgressPolicy(""), reaches: false, "nothing is allowed");
             var drop = (await FabricTool.RunAsync(lab.First, "explain", "drop", "default/client-g", "10.96.0.77", "--port", "443")).MustEndWith(0).Stdout;
-            Assert.Contains($"no rule of NetworkPolicy default/db allows it; the Service at 10.96.0.77 port 443 forwards to {outside} port 5432", drop, StringComparison.Ordinal);
+            Assert.Contains("no rule of NetworkPolicy default/db allows it", drop, StringComparison.Ordinal);
+            Assert.Contains($"tcp/5432 to {outside}", drop, StringComparison.Ordinal);
             await ChangesAsync(() => lab.PutEgressPolicy($"{outside}/32"), reaches: true, "the endpoint is allowed");
-            await ChangesAsync(() => lab.PutServiceFor(outside, IPAddress.Parse("10.90.0.77")), reaches: false, "another endpoint is not allowed");
-            await ChangesAsync(() => lab.PutServiceFor(outside), reaches: true, "that endpoint is gone");
+            await ChangesAsync(() => lab.PutEgressPolicy("10.96.0.77/32"), reaches: false, "only the ClusterIP is allowed");
         }
         finally
         {

@@ -6,7 +6,7 @@ using Fabric.Lab;
 
 namespace Fabric.EndToEnd;
 
-/// <summary>Agents with the permissions of the manifests. The first node has Fabric's proxy, and the second one is left to kube-proxy.</summary>
+/// <summary>Agents with the permissions of the manifests. The first node translates all connections to Services, and the second its pods'.</summary>
 public sealed class TrafficPolicyLab() : KubernetesLab(2, isStore: false,
     ("pod-cidr-source", "kubernetes"), ("service-cidr", "10.96.0.0/12"), ("remoting-address", ""))
 {
@@ -38,7 +38,7 @@ public sealed class TrafficPolicyLab() : KubernetesLab(2, isStore: false,
 
     protected override void Prepare(EndToEndNode node)
     {
-        node.Options["services"] = _kubeconfig is null ? "all" : "off";
+        node.Options["services"] = _kubeconfig is null ? "all" : "pods";
         base.Prepare(node);
     }
 
@@ -69,14 +69,10 @@ public sealed class TrafficPolicyAgentTests(TrafficPolicyLab lab) : IClassFixtur
     [SkippableTheory]
     [InlineData(false)]
     [InlineData(true)]
-    public Task The_remedy_of_why_opens_the_api_server_by_its_cluster_ip_and_nothing_else(bool usesKubeProxy) => lab.TestAsync(async () =>
+    public Task The_remedy_of_why_opens_the_api_server_by_its_cluster_ip_and_nothing_else(bool onlyForPods) => lab.TestAsync(async () =>
     {
         Skip.If(LabKubernetes.Missing is not null, LabKubernetes.Missing);
-        Skip.If(LabKubeProxy.Missing(KubeProxyMode.Nftables) is not null, LabKubeProxy.Missing(KubeProxyMode.Nftables));
-        var (node, otherNode, name) = usesKubeProxy ? (lab.Second, lab.First, "operator-b") : (lab.First, lab.Second, "operator-a");
-        using var proxy = new LabKubeProxy(lab.Second.Lab, KubeProxyMode.Nftables);
-        var endpoint = new KubeProxyEndpoint(TrafficPolicyLab.Outside, lab.Server.Port, "");
-        proxy.Program([new KubeProxyService("default/kubernetes:https", ApiService, 443, endpoint)]);
+        var (node, otherNode, name) = onlyForPods ? (lab.Second, lab.First, "operator-b") : (lab.First, lab.Second, "operator-a");
         using var client = await lab.AttachAsync(node, name, "default");
         await UntilAsync(() => ReachesApiAsync(client), "the Service of the API server is served");
 
@@ -113,6 +109,29 @@ public sealed class TrafficPolicyAgentTests(TrafficPolicyLab lab) : IClassFixtur
         Assert.False(first.Pings(second.Address));
         Assert.Matches(@"TrafficPolicy default/first +egress\[0\] +DENY +API server", (await FabricTool.RunAsync(lab.First, "policies")).MustEndWith(0).Stdout);
         Assert.Matches(@"first +\S+ +True", lab.Server.Real!.Kubectl("get", "trafficpolicies"));
+    });
+
+    [SkippableFact]
+    public Task An_isolated_pod_reaches_its_node_only_by_a_rule_and_then_also_at_addresses_that_come_later() => lab.TestAsync(async () =>
+    {
+        Skip.If(LabKubernetes.Missing is not null, LabKubernetes.Missing);
+        const string Later = "198.51.100.77";
+        using var client = await lab.AttachAsync(lab.First, "local", "default");
+        lab.PutPolicy("local", "isolate: [Egress]");
+        await UntilAsync(() => Task.FromResult(!client.Pings($"{lab.First.Lab.Address}")), "the pod is isolated from its node");
+        lab.First.Namespace.MustPing(client.Address);
+
+        lab.PutPolicy("local", "egress: [{to: [{nodeSelector: {}}]}]");
+        lab.First.Namespace.Ip("address", "add", $"{Later}/32", "dev", "lo");
+        try
+        {
+            await UntilAsync(() => Task.FromResult(client.Pings($"{lab.First.Lab.Address}") && client.Pings(Later)), "the rule allows both addresses");
+            Assert.False(client.Pings(TrafficPolicyLab.Outside));
+        }
+        finally
+        {
+            lab.First.Namespace.Ip("address", "delete", $"{Later}/32", "dev", "lo");
+        }
     });
 
     private static async Task<bool> ReachesApiAsync(Pod client)

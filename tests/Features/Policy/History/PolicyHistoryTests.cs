@@ -40,6 +40,22 @@ public sealed class PolicyHistoryTests : IAsyncLifetime
         Assert.Equal(verdict, exchange.ToString());
     }
 
+    [Theory]
+    [InlineData("198.51.100.1/32 udp/53", "no policy selects pod default/client for egress")]
+    [InlineData("198.51.100.1/32 udp/53,10.1.2.3/32 udp/53", "allows it; the Service at 10.96.0.10 port 5000 forwards to 10.1.2.3 port 53")]
+    public void A_state_of_the_last_release_is_explained_by_its_Service_sets(string endpoints, string reason)
+    {
+        var client = _node.State.Ports.Single(port => port.Value.Request!.Pod!.Name == "client");
+        var connection = new ConnectionTuple(client.Value.Addresses[0].Address, IpAddress.Parse("10.96.0.10"), PortRange.Udp, 5000);
+        var ends = new TracedEndpoints(connection, client.Key, null);
+        var bridge = _node.State.Bridge.Configured! with { ServiceCidrs = [Cidr.Parse("10.96.0.0/12")] };
+        var state = _node.State with { Bridge = _node.State.Bridge with { Configured = bridge } };
+        var sets = new PoliciesChanged("a Service", [], [], [SamplePolicies.Set("endpoints of 10.96.0.10/32 udp/5000", endpoints.Split(','))], [], [], []);
+
+        Assert.EndsWith(reason, ends.EvaluatePolicies(state.With(state.Policies.Apply(2, sets)), PolicyDirection.Egress)!.Reason, StringComparison.Ordinal);
+        Assert.EndsWith("default/shut allows it", ends.EvaluatePolicies(state, PolicyDirection.Egress)!.Reason, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task A_pod_whose_policies_are_not_known_says_so()
     {

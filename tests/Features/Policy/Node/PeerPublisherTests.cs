@@ -8,6 +8,26 @@ namespace Fabric.Node.Tests.Policies;
 public sealed class PeerPublisherTests
 {
     [Fact]
+    public void The_Service_sets_of_an_agent_of_the_last_release_do_not_keep_it_from_its_other_sets() => SimulatedLoop.Run(async time =>
+    {
+        const string Web = "pods app=web in namespace default";
+        string[] sets = [Web, "services with endpoints outside", "addresses of services", "endpoints of 0.0.0.0/0", "endpoints of 10.96.0.1/32 tcp/443"];
+        var (followed, served) = (new List<string>(), new List<string>());
+        var publisher = new PeerPublisher(_ => [], selectors => followed.AddRange(selectors.Select(selector => $"{selector}")), time);
+        using var stop = new CancellationTokenSource(TimeSpan.FromSeconds(1), time);
+
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => publisher.ServeAsync(sets.ToImmutableSortedDictionary(set => set, _ => (string?)null),
+            lines =>
+            {
+                served.AddRange(lines.Select(line => line.Set));
+                return Task.CompletedTask;
+            }, stop.Token));
+
+        Assert.Equal([Web], followed.Distinct());
+        Assert.Equal([Web], served);
+    });
+
+    [Fact]
     public void Other_work_runs_between_two_large_subscriptions() => SimulatedLoop.Run(async time =>
     {
         const int Subscribers = 10;

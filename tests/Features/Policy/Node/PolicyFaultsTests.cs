@@ -136,28 +136,6 @@ public sealed class PolicyFaultsTests
         Assert.Contains(node.Follower.GetStatus().Conditions, c => c.Contains("ClusterRole", StringComparison.Ordinal));
     }, isStarted: false);
 
-    [Theory]
-    [InlineData("10.96.0.0/16", false)]
-    [InlineData("10.43.0.0/16", true)]
-    public void Services_outside_the_option_are_named(string real, bool isNamed) => PolicyNode.Run(async node =>
-    {
-        node.Apply($$$"""{"apiVersion": "networking.k8s.io/v1", "kind": "ServiceCIDR", "metadata": {"name": "kubernetes"}, "spec": {"cidrs": ["{{{real}}}"]}}""");
-        await node.RestartAsync();
-        await node.SettleAsync();
-        Assert.Equal(isNamed, node.Follower.GetStatus().Conditions
-            .Any(c => c.Contains("--service-cidr", StringComparison.Ordinal) && c.Contains(real, StringComparison.Ordinal)));
-        Assert.Equal(isNamed ? 1 : 0, node.Api.Lines.Count(l => l.Contains("--service-cidr", StringComparison.Ordinal)));
-    });
-
-    [Fact]
-    public void Without_ranges_the_address_of_the_apis_own_service_tells() => PolicyNode.Run(async node =>
-    {
-        node.Apply("""{"apiVersion": "v1", "kind": "Service", "metadata": {"name": "kubernetes", "namespace": "default"}, "spec": {"clusterIP": "10.43.0.1", "clusterIPs": ["10.43.0.1"], "ports": [{"port": 443}]}}""");
-        await node.RestartAsync();
-        await node.SettleAsync();
-        Assert.Contains(node.Follower.GetStatus().Conditions, c => c.Contains("10.43.0.1/32", StringComparison.Ordinal));
-    });
-
     [Fact]
     public void Each_mistake_in_an_annotation_gets_an_Event() => PolicyNode.Run(async node =>
     {

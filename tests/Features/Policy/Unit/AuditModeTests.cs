@@ -28,10 +28,23 @@ public sealed class AuditModeTests
     }
 
     [Fact]
-    public void It_still_allows_its_peers_where_another_policy_isolates_the_pod()
+    public void An_audited_allow_rule_admits_no_client_that_another_policy_keeps_out()
     {
         _cluster.Policy(NetworkPolicy("shop/default-deny", "{}")).Policy(s_onlyWeb with { IsAudited = true });
-        Assert.Equal((true, false), (_cluster.Allows(Web, Db, "tcp/80"), _cluster.Allows(Cron, Db, "tcp/80")));
+        Assert.False(_cluster.Allows(Web, Db, "tcp/80"));
+        Assert.Equal(PolicyOutcome.Accepted, WouldBe("10.244.0.5"));
+        Assert.True(_cluster.Policy(s_onlyWeb).Allows(Web, Db, "tcp/80"));
+    }
+
+    [Theory]
+    [InlineData("Accept")]
+    [InlineData("Pass")]
+    public void An_audited_cluster_rule_skips_no_deny_rule(string action)
+    {
+        var first = ClusterPolicy("first",
+            $$$"""{"tier": "Admin", "priority": 1, "subject": {"namespaces": {}}, "ingress": [{"action": "{{{action}}}", "from": [{"namespaces": {}}]}]}""");
+        Assert.False(_cluster.Policy(s_denyAll).Policy(first with { IsAudited = true }).Allows(Web, Db, "tcp/80"));
+        Assert.True(_cluster.Policy(first).Allows(Web, Db, "tcp/80"));
     }
 
     [Fact]

@@ -133,7 +133,7 @@ public sealed class TrafficPolicyTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void A_policy_that_does_not_isolate_only_adds_to_what_is_allowed(bool isAudited)
+    public void A_policy_that_does_not_isolate_only_adds_to_what_is_allowed_unless_it_is_audited(bool isAudited)
     {
         var policy = ForDb("""  "isolate": [], "ingress": [{"from": [{"podSelector": {"matchLabels": {"app": "web"}}}]}]  """);
         _cluster.Policy(policy with { IsAudited = isAudited });
@@ -141,7 +141,7 @@ public sealed class TrafficPolicyTests
 
         _cluster.Policy(ForAllPods("Baseline", "Deny"));
 
-        Assert.Equal([Web], Admitted(Web, Robot));
+        Assert.Equal(isAudited ? [] : [Web], Admitted(Web, Robot));
     }
 
     [Fact]

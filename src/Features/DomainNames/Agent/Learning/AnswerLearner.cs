@@ -268,7 +268,7 @@ internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Fu
         foreach (var part in response.Targets.Prepend(response))
         {
             var aliasTtl = part.Links.IsEmpty ? 0 : part.Links.Max(link => link.TtlSeconds);
-            // Skip ClusterIPs: policy rules see a Service's endpoints, and never its ClusterIP.
+            // Skip ClusterIPs: the host may translate one that the bridge does not, and a name must not open its endpoints.
             foreach (var (address, ttl) in part.Addresses.Where(a => a.Address.Bits != 0 && !services.Any(cidr => cidr.Contains(a.Address))))
             {
                 yield return new DnsAnswer(part.Name, part.Aliases, address, resolver, now, ttl, ExpiryOf(ttl, now), status)

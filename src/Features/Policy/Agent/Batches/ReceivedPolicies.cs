@@ -59,19 +59,14 @@ internal sealed class ReceivedPolicies(
     /// <summary>Gives new selectors the members that have arrived since, without adding other changes to the batch.</summary>
     public void TakeRequestedMembers()
     {
-        // A loop, because the members of a list of Services add further selectors, one for each Service's endpoints.
-        do
+        UpdateSubscriptions();
+        foreach (var selector in _requestedAt.Keys.ToList())
         {
-            UpdateSubscriptions();
-            foreach (var selector in _requestedAt.Keys.ToList())
-            {
-                if (membersOf(selector) is not { } members)
-                    continue;
-                _policies.SetMembers(selector, members);
-                _requestedAt.Remove(selector);
-            }
+            if (membersOf(selector) is not { } members)
+                continue;
+            _policies.SetMembers(selector, members);
+            _requestedAt.Remove(selector);
         }
-        while (!ReferenceEquals(FollowedSelectors, _policies.FollowedSelectors));
     }
 
     /// <summary>The names of the sets whose members are unknown, also to the journal, with the time since they were requested.</summary>

@@ -10,6 +10,17 @@ namespace Fabric.Policy.Agent;
 /// <param name="Real">The connection from the pod to its real server.</param>
 public readonly record struct HostTranslation(ConnectionTuple Dialled, ConnectionTuple Real)
 {
+    /// <summary>Those whose address the bridge serves now, or all until the Services are known.</summary>
+    /// <remarks>For the Service of another proxy, the rules apply to its address. A verdict on its servers would cut the connections that they allow.</remarks>
+    internal static ImmutableHashSet<HostTranslation> ReplacedByBridge(ImmutableHashSet<HostTranslation> translations, NodeState state)
+    {
+        if (translations.IsEmpty || state.ServiceProxy is not { HasSynced: true } proxy)
+            return translations;
+        // The node's own addresses have the node ports and host ports.
+        var served = proxy.Addresses.Concat(LocalNodeAddresses.Of(state.Bridge.Configured)).ToHashSet();
+        return [.. translations.Where(translation => served.Contains(translation.Dialled.Target))];
+    }
+
     /// <summary>One flow for each pod and dialled address. Its connections go on if the pod's rules allow all their servers.</summary>
     internal static ImmutableArray<PolicyFlowPart> PartsFor(IEnumerable<HostTranslation> translations, NodeState state)
     {

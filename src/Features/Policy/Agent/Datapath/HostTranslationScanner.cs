@@ -27,12 +27,12 @@ internal sealed class HostTranslationScanner(
         // Until then, the host may translate further connections.
         while (!AreServicesInPlace)
             await Task.Delay(s_syncPollInterval, time, cancellationToken);
-        do
+        await ScanAsync(cancellationToken);
+        while (true)
         {
-            await ScanAsync(cancellationToken);
             await Task.Delay(_policies.HostTranslations.IsEmpty ? Timeout.InfiniteTimeSpan : s_scanInterval, time, cancellationToken);
+            await ScanAsync(cancellationToken);
         }
-        while (true);
     }
 
     private static ImmutableHashSet<HostTranslation> Read(HashSet<IpAddress> pods)
@@ -55,14 +55,10 @@ internal sealed class HostTranslationScanner(
     private async Task ScanAsync(CancellationToken cancellationToken)
     {
         var pods = projection.State.Ports.Values.SelectMany(port => port.Addresses).Select(address => address.Address).ToHashSet();
-        if (pods.Count == 0)
-        {
-            _policies.HostTranslations = [];
-            return;
-        }
         try
         {
-            var found = await Task.Run(() => Read(pods), cancellationToken);
+            var listed = pods.Count == 0 ? [] : await Task.Run(() => Read(pods), cancellationToken);
+            var found = HostTranslation.ReplacedByBridge(listed, projection.State);
             if (found.SetEquals(_policies.HostTranslations))
                 return;
             _policies.HostTranslations = found;

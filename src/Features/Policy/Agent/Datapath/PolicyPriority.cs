@@ -26,8 +26,9 @@ internal static class PolicyPriority
         /// <summary>Marks a node's address for the rules with the peer <c>outside</c>, and searches the table again.</summary>
         public const ushort MarkNode = 65_530;
 
-        /// <summary>The Deny rules of TrafficPolicies count down from here, to just above <see cref="OwnNode"/>.</summary>
+        /// <summary>The Deny rules of TrafficPolicies count down from here, to <see cref="DenyRuleMin"/>.</summary>
         public const ushort DenyRuleMax = 65_500;
+        public const ushort DenyRuleMin = 65_001;
 
         public const ushort OwnNode = 65_000;
         public const ushort PoliciesPending = 64_000;

@@ -28,7 +28,7 @@ public sealed record RulePosition(PipelineTable Table, ushort Priority, ushort V
         var (table, clauses) = (TableOf(rule.Direction, rule.Tier), 1 + (rule.Peers is null ? 0 : 1) + (rule.Ports is null ? 0 : 1));
         if (rule is { Tier: PolicyTier.NetworkPolicy, Action: PolicyAction.Deny })
         {
-            var denyPriority = (ushort)Math.Max(PolicyPriority.Rules.DenyRuleMax - orders.DenyRankOf(rule), PolicyPriority.Rules.OwnNode + 1);
+            var denyPriority = (ushort)Math.Max(PolicyPriority.Rules.DenyRuleMax - orders.DenyRankOf(rule), PolicyPriority.Rules.DenyRuleMin);
             return new RulePosition(table, denyPriority, denyPriority, clauses, VerdictOf(rule));
         }
         // Domain rules take precedence over the rules in lookup rounds: their conntrack label keeps a connection allowed after the DNS answer expires.

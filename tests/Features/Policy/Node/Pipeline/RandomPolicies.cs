@@ -111,7 +111,8 @@ internal sealed class RandomPolicies(int seed)
         return new PolicyRule(id, new PolicyRef(isNetworkPolicy ? "NetworkPolicy" : "ClusterNetworkPolicy", null, $"p{_random.Next(99)}"), "rules[0]",
             Of(PolicyDirection.Ingress, PolicyDirection.Egress), tier, isNetworkPolicy ? 0 : (int)id * (seed % 2 == 0 ? 1 : 1_000_000),
             isNetworkPolicy ? action : Of(PolicyAction.Accept, PolicyAction.Deny, PolicyAction.Pass), null,
-            One(3) ? null : [.. Sets.Where(_ => One(3))],
+            // Only TrafficPolicies have the peer outside.
+            One(3) ? null : [.. Sets.Where(set => One(3) && (isNetworkPolicy || !OutsideSets.IsOutside(set)))],
             One(2) ? null : [.. Enumerable.Range(0, _random.Next(3)).Select(_ => OrIcmp(Port()))]);
     }
 

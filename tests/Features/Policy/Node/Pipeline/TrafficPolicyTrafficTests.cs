@@ -135,6 +135,20 @@ public sealed class TrafficPolicyTrafficTests(PipelineLab lab) : IClassFixture<P
         Assert.False(lab.Pod1A.Namespace.Pings(lab.Node1.Address));
     }
 
+    [SkippableFact]
+    public async Task An_isolated_pod_reaches_its_own_node_only_by_a_rule()
+    {
+        string[] node = [lab.Node1.Address, .. s_families.Select(v6 => $"{lab.Node1.Identity(v6)}")];
+        await ApplyAsync("""  "isolate": ["Egress"]  """);
+
+        lab.Node1.Namespace.MustPing(lab.Pod1A.V4);
+        Assert.DoesNotContain(node, address => lab.Pod1A.Namespace.Pings(address));
+
+        await ApplyAsync("""  "egress": [{"to": [{"nodeSelector": {}}]}]  """);
+
+        Assert.All(node, address => lab.Pod1A.Namespace.MustPing(address));
+    }
+
     private static PeerNode PeerOf(PipelineNode node)
     {
         var podCidrs = node.Parameters.Gateway!.PodCidrs;
