@@ -33,8 +33,8 @@ internal sealed record ClusterModel(ImmutableSortedDictionary<string, ModelPod> 
         from isV6 in (bool[])[false, true]
         select new Route(pod, host, isUdp, isV6);
 
-    /// <summary>The names that stand for a route's target. That of a LoadBalancer IP stands for the Service's pods, however they are reached.</summary>
-    public static IEnumerable<string> NamesOf(Route route) => Zone.Keys.Where(name => Zone[name].Host == (route.IsExternal ? route.Host : Host.LoadBalancer));
+    /// <summary>The names that stand for a route's target. A name allows only an external server.</summary>
+    public static IEnumerable<string> NamesOf(Route route) => Zone.Keys.Where(name => route.IsExternal && Zone[name].Host == route.Host);
 
     public bool Allows(Route route, bool isNew) => Allows(route, isNew ? Pods[route.Pod].ValidNames : Pods[route.Pod].ResolvedNames);
 
@@ -52,18 +52,14 @@ internal sealed record ClusterModel(ImmutableSortedDictionary<string, ModelPod> 
 
     public bool PoliciesAllow(Route route, IEnumerable<string> resolved)
     {
-        var policies = Policies.Values.Where(policy => policy.App == Pods[route.Pod].App).ToArray();
+        var policies = Policies.Values.Where(policy => policy.App == Pods[route.Pod].App && policy.Mode != PolicyMode.Audited).ToArray();
         var names = resolved.Intersect(NamesOf(route)).SelectMany(name => new[] { name, Zone[name].Alias }).OfType<string>().ToArray();
         return policies.All(policy => policy.Mode != PolicyMode.Enforced) || policies.Any(policy => policy.Rules.Any(rule => rule switch
         {
-            NameRule named => (named.IsUdp ?? route.IsUdp) == route.IsUdp && names.Any(named.Matches) && LeadsToPort(named, policy),
+            NameRule named => (named.IsUdp ?? route.IsUdp) == route.IsUdp && names.Any(named.Matches),
             AddressRule address => address.Host == route.Host,
             _ => !route.IsExternal && Pods[Web].App == Web,
         }));
-
-        // A name leads to the pod's own port only through a port of the Service that the rule allows.
-        bool LeadsToPort(NameRule rule, ModelPolicy policy) => route.Host != Host.Endpoint || ServiceFault == ServiceFault.None
-            || ServiceFault == ServiceFault.Port && rule.IsUdp is null && policy.Mode != PolicyMode.Admin;
     }
 
     public bool UsesEgressIp(Route route) => HasEgressIp && route.IsExternal && Pods[route.Pod].App == EgressApp;

@@ -108,7 +108,8 @@ internal sealed class ModelPrediction(ClusterModel before, Operation operation, 
         return routes.Any(route => Opens(route, []));
 
         static IEnumerable<ModelPolicy> PoliciesOf(ClusterModel model, string workload) =>
-            model.Policies.Values.Where(policy => policy.App == model.Pods.GetValueOrDefault(workload.Split('/')[^1])?.App);
+            model.Policies.Values.Where(policy => policy.App == model.Pods.GetValueOrDefault(workload.Split('/')[^1])?.App
+                && policy.Mode != PolicyMode.Audited);
 
         static IEnumerable<(ModelRule, bool)> RulesOf(ClusterModel model, string workload) =>
             PoliciesOf(model, workload).SelectMany(policy => policy.Rules, (policy, rule) => (rule, policy.Mode == PolicyMode.Admin));

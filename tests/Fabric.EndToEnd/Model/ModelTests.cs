@@ -29,7 +29,7 @@ public sealed class ModelTests(ModelLab lab, ITestOutputHelper output) : IClassF
     [SkippableFact]
     public Task Pods_of_pools_behave_like_others_wherever_their_addresses_move() => PlayAsync(
         new ReplacePod(ClusterModel.Web, ClusterModel.Web, 0, AddressSource.Claim), new ReplacePod("a", "red", 0, AddressSource.Block),
-        new ReplacePod("b", "red", 1, AddressSource.Claim), Allow("a.one.test", "lb.own.test"), new Visit("a", "a.one.test"), new Visit("b", "lb.own.test"),
+        new ReplacePod("b", "red", 1, AddressSource.Claim), AllowWeb("a.one.test"), new Visit("a", "a.one.test"), new Visit("b", "lb.own.test"),
         AllowWeb(), new ReplacePod(ClusterModel.Web, ClusterModel.Web, 1, AddressSource.Claim), new SetEgressIp(Exists: true),
         new Relabel("a", ClusterModel.EgressApp), new Relabel("b", ClusterModel.EgressApp), new ReplacePod("b", "red", 0, AddressSource.Claim));
 
@@ -55,19 +55,20 @@ public sealed class ModelTests(ModelLab lab, ITestOutputHelper output) : IClassF
         new DeleteOldSandboxes());
 
     [SkippableFact]
-    public Task Both_proxies_allow_a_LoadBalancer_IP_by_its_name_and_by_its_pods() => PlayAsync(
+    public Task A_LoadBalancer_IP_is_allowed_by_its_pods_and_not_by_its_name() => PlayAsync(
         new PutPolicy("first", new ModelPolicy("red", PolicyMode.Enforced, new NameRule("lb.own.test", IsUdp: false))),
-        new Visit("a", "lb.own.test"), new Visit("b", "lb.own.test"), AllowWeb(), Allow("*.own.test"), new Visit("a", "lb.own.test", Expires: false),
-        new Visit("b", "lb.own.test", Expires: false), new ReplacePod(ClusterModel.Web, ClusterModel.Web, 1), Allow("a.one.test"));
+        new Visit("a", "lb.own.test"), new Visit("b", "lb.own.test"), AllowWeb(), new Visit("a", "lb.own.test", Expires: false),
+        new Visit("b", "lb.own.test", Expires: false), Allow("*.own.test"), AllowWeb(), new ReplacePod(ClusterModel.Web, ClusterModel.Web, 1));
 
     [SkippableFact]
     public Task Connections_go_on_while_the_cluster_store_is_rebuilt() => PlayAsync(
-        Allow("a.one.test", "lb.own.test"), new Relabel("b", ClusterModel.EgressApp), new Visit("a", "a.one.test"), new Visit("a", "lb.own.test"),
+        AllowWeb("a.one.test"), new Relabel("b", ClusterModel.EgressApp), new Visit("a", "a.one.test"), new Visit("a", "lb.own.test"),
         new Visit("b", "lb.own.test"), new DeleteClusterStore(), new SetEgressIp(Exists: true), Allow("*.one.test"));
 
     private static PutPolicy Allow(params string[] names) => new("first", new ModelPolicy("red", PolicyMode.Enforced, [.. names.Select(n => new NameRule(n))]));
 
-    private static PutPolicy AllowWeb() => new("first", new ModelPolicy("red", PolicyMode.Enforced, new WebRule()));
+    private static PutPolicy AllowWeb(params string[] names) =>
+        new("first", new ModelPolicy("red", PolicyMode.Enforced, [new WebRule(), .. names.Select(n => new NameRule(n))]));
 
     private static int? Setting(string name) => Environment.GetEnvironmentVariable(name) is [_, ..] text ? int.Parse(text, CultureInfo.InvariantCulture) : null;
 
