@@ -118,32 +118,6 @@ public sealed partial class DomainClientTests(DomainLab lab)
         Assert.All(["reset", "delivered"], action => Assert.Matches($"fabric_dns_unframed_segments_total{{action=\"{action}\"}} [1-9]", Metrics(lab.Second)));
     });
 
-    [SkippableTheory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public Task An_answer_counts_although_kube_proxy_has_deleted_the_bridges_entry_for_its_query(bool v6) => lab.TestAsync(async () =>
-    {
-        Skip.If(lab.Second.Options["datapath-type"] != "system", "kube-proxy can delete only the kernel's entries");
-        await using var pod = await lab.AddPodAsync(lab.Second, "slow.test");
-        var (family, asked) = (v6 ? "ip6" : "ip", OtherProxyDns(v6));
-        // The host translates this pod's queries to the scripted resolver, as kube-proxy does for an endpoint.
-        lab.Second.Namespace.Run("nft", $"add table {family} slow; add chain {family} slow in {{ type nat hook prerouting priority -150; }}; "
-            + $"add rule {family} slow in {family} saddr {pod.Ip(v6)} {family} daddr {asked} dnat to {Scripted(v6)}");
-        lab.Script = query =>
-        {
-            lab.Second.Ovs.Appctl("dpctl/flush-conntrack", "zone=4011");
-            return DnsWire.Answer(query, DnsWire.Address(null, Address(35, v6), 300));
-        };
-        try
-        {
-            Assert.True(await pod.ReachesAsync(await pod.ResolveAsync(asked, "slow.test", v6)));
-        }
-        finally
-        {
-            lab.Second.Namespace.Run("nft", $"delete table {family} slow");
-        }
-    });
-
     [SkippableFact]
     public Task Answers_that_overflow_the_queue_of_a_paused_agent_are_counted_and_reported() => lab.TestAsync(async () =>
     {

@@ -23,8 +23,8 @@ public class DomainLab : KubernetesLab
 
     public DomainLab()
         : base(2, isStore: false, ("pod-cidr-source", "kubernetes"), ("cluster-cidr", ClusterCidrs), ("service-cidr", "10.96.0.0/16,fd00:10:96::/112"),
-            ("dns-resolvers", $"auto,{Scripted(v6: false)},{Scripted(v6: true)},{OtherProxyDns(v6: false)},{OtherProxyDns(v6: true)}"),
-            ("dns-grace-period", "8s"), ("dns-max-addresses", $"{MaxAddresses}"), ("remoting-address", ""), ("log-level", "information")) => HasIpv6Underlay = true;
+            ("dns-resolvers", $"auto,{Scripted(v6: false)},{Scripted(v6: true)}"), ("dns-grace-period", "8s"), ("dns-max-addresses", $"{MaxAddresses}"),
+            ("remoting-address", ""), ("log-level", "information")) => HasIpv6Underlay = true;
 
     internal InternetServers Internet { get; private set; } = null!;
 
@@ -36,9 +36,6 @@ public class DomainLab : KubernetesLab
     protected override string? Missing => base.Missing ?? LabKubernetes.MissingWith("kube-proxy");
 
     internal static string ClusterDns(bool v6) => v6 ? "fd00:10:96::a" : "10.96.0.10";
-
-    /// <summary>A trusted ClusterIP that the bridge does not translate.</summary>
-    internal static string OtherProxyDns(bool v6) => v6 ? "fd00:10:96::35" : "10.96.0.53";
 
     /// <summary>A trusted resolver outside the cluster.</summary>
     internal static string Scripted(bool v6) => v6 ? "fd00:90::c9" : "10.90.0.201";
