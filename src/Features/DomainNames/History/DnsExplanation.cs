@@ -32,7 +32,8 @@ internal sealed record DnsExplanation(PastNode Node, AttachmentId Pod, Connectio
 
     /// <returns>Null if the connection is not from a pod of this node, or is to a pod whose name was not resolved.</returns>
     public static DnsExplanation? Of(PastNode node, TracedEndpoints ends) =>
-        ends.Source is { } pod && node.State.Dns.Find(pod, ends.Connection.Target).ToImmutableArray() is var answers && (ends.Target is null || !answers.IsEmpty)
+        ends.Source is { } pod && node.State.Dns.Find(pod, ends.Connection.Target).ToImmutableArray() is var answers
+        && (ends.Target is null || !answers.IsEmpty)
             ? new DnsExplanation(node, pod, ends.Connection, ends.EvaluatePolicies(node.State, PolicyDirection.Egress),
                 [.. answers.OrderByDescending(a => a.At)])
             : null;

@@ -23,7 +23,7 @@ public sealed class InClusterAddresses
 
     public static InClusterAddresses None { get; } = new(NodeState.Initial);
 
-    /// <summary>The addresses that names did not allow in a recorded state. The last release, which had <see cref="ServiceSets"/>, let them allow all.</summary>
+    /// <summary>The addresses that names did not allow in a recorded state. The release with <see cref="ServiceSets"/> let them allow all.</summary>
     public static InClusterAddresses AsRecorded(NodeState state) => ServiceSets.AreIn(state.Policies) ? None : new(state);
 
     /// <summary>All addresses that pods may have, including IP pools and the pod CIDRs of other plugins' nodes.</summary>

@@ -24,5 +24,6 @@ public static class ServiceSets
             .Select(endpoint => connection with { Target = endpoint.Block.Network, Port = endpoint.Port!.Value.First });
 
     /// <summary>The set with the endpoints of a connection's Service: <c>endpoints of 10.96.0.1/32 tcp/443</c>.</summary>
-    internal static string NameOf(ConnectionTuple connection) => $"{EndpointsPrefix}{new Cidr(connection.Target, connection.Target.Width)} {connection.Service}";
+    internal static string NameOf(ConnectionTuple connection) =>
+        $"{EndpointsPrefix}{new Cidr(connection.Target, connection.Target.Width)} {connection.Service}";
 }

@@ -28,7 +28,8 @@ public static class TracedVerdicts
     };
 
     /// <summary>The verdict of the flows that a recorded state had.</summary>
-    internal static PolicyVerdict Evaluate(PolicyEvaluator evaluator, NodeState state, PodPolicies pod, PolicyDirection direction, ConnectionTuple connection) =>
+    internal static PolicyVerdict Evaluate(
+        PolicyEvaluator evaluator, NodeState state, PodPolicies pod, PolicyDirection direction, ConnectionTuple connection) =>
         LegacyServiceVerdicts.Evaluate(evaluator, state, pod, direction, connection) ?? WithApiServer(evaluator.Evaluate(pod, direction, connection), state);
 
     private static PolicyVerdict WithApiServer(PolicyVerdict verdict, NodeState state) =>

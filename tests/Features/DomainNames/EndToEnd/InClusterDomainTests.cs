@@ -50,7 +50,8 @@ public sealed class InClusterDomainTests(DomainLab lab)
             apiVersion: v1
             kind: Service
             metadata: {name: web, namespace: {{server.Ns}} }
-            spec: {type: LoadBalancer, loadBalancerClass: example.test/other, clusterIP: 10.96.0.80, clusterIPs: [10.96.0.80], ports: [{name: web, port: {{Port}} }]}
+            spec: {type: LoadBalancer, loadBalancerClass: example.test/other, clusterIP: 10.96.0.80, clusterIPs: [10.96.0.80],
+              ports: [{name: web, port: {{Port}} }]}
             ---
             apiVersion: discovery.k8s.io/v1
             kind: EndpointSlice

@@ -81,7 +81,7 @@ public sealed partial class PolicyAgentTests
             Assert.True(await ArrivesAsync(socket, accepted, Long) && await ArrivesAsync(accepted, socket, Long));
 
             lab.PutEgressPolicy("10.96.0.0/12");
-            await LabWait.UntilAsync(async () => !await ArrivesAsync(socket, accepted, TimeSpan.FromSeconds(2)), "a rule for the ClusterIP does not keep it", Long);
+            await LabWait.UntilAsync(async () => !await ArrivesAsync(socket, accepted, TimeSpan.FromSeconds(2)), "the connection is cut", Long);
         }
         finally
         {

@@ -9,7 +9,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.Policy.Agent;
 
-/// <summary>Finds the <see cref="HostTranslation"/>s in the host's conntrack table, from the agent's start until none is left. Lives on the event loop.</summary>
+/// <summary>Finds the <see cref="HostTranslation"/>s in the host's conntrack table, from the start until none is left. Lives on the event loop.</summary>
 internal sealed class HostTranslationScanner(
     NodeProjection projection, FlowPlan plan, Reconciler reconciler, TimeProvider time, ILogger<HostTranslationScanner> log) : IAgentPart
 {
@@ -66,7 +66,8 @@ internal sealed class HostTranslationScanner(
         }
         catch (Exception e) when (e is NetlinkException or SystemCallException)
         {
-            log.LogWarning("the host's connections can't be listed, so rules apply to the Service addresses of those that kube-proxy translates: {Reason}", e.Message);
+            log.LogWarning("the host's connections can't be listed, so rules apply to the Service addresses of those that kube-proxy translates: {Reason}",
+                e.Message);
         }
     }
 }
