@@ -21,8 +21,10 @@ internal sealed class KubectlReader(Kubectl kubectl) : IKubernetesReader
         var queryString = string.Join('&', parameters.Where(p => p.Value is not null).Select(p => $"{p.Name}={Uri.EscapeDataString(p.Value!)}"));
         var list = await ReadAsync($"{kind.Path(query.Namespace)}?{queryString}", cancellationToken);
         var metadata = list.GetProperty("metadata");
+        // The last page of a custom resource has an empty token, and that of a built-in kind has none.
+        var next = metadata.TextAt("continue") is { Length: > 0 } token ? token : null;
         return new ObjectPage<T>([.. list.GetProperty("items").EnumerateArray().Select(item => item.Deserialize(kind.Json)!)],
-            metadata.GetProperty("resourceVersion").GetString()!, metadata.TryGetProperty("continue", out var next) ? next.GetString() : null);
+            metadata.GetProperty("resourceVersion").GetString()!, next);
     }
 
     /// <exception cref="KubernetesException">With <see cref="ApiFault.NotFound"/>.</exception>
