@@ -89,6 +89,9 @@ public sealed class ServiceLayout : IFeatureTables
     /// <summary>reg12[16..31]: the host port that a pod has dialled. On the userspace datapath, a datagram's later fragments have only this.</summary>
     public static Subfield DialledPort { get; } = OxmField.Registers[12][16, 31];
 
+    /// <summary>reg13[0..7]: the protocol of <see cref="DialledPort"/>. Later fragments of IPv6 have no protocol either.</summary>
+    public static Subfield DialledProtocol { get; } = OxmField.Registers[13][0, 7];
+
     /// <summary>reg9: the number of the client's session affinity endpoint. For a client without one, it holds the two fields below.</summary>
     public static Subfield AffinityEndpoint { get; } = OxmField.Registers[9].All;
 

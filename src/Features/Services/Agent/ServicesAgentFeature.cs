@@ -22,7 +22,8 @@ public sealed class ServicesAgentFeature : AgentFeature
         .Bits(ServiceLayout.Refused, ServiceLayout.Masqueraded, ServiceLayout.HostReply, ServiceLayout.ZoneChecked, ServiceLayout.LookedUp,
             ServiceLayout.PortChecked, ServiceLayout.Reordered, ServiceLayout.AffinityEndpoint, ServiceLayout.CtToService, ServiceLayout.CtMasqueraded)
         .Bits(ServiceLayout.Relayed, ServiceLayout.Remapped, ServiceLayout.NeedsMasquerade, ServiceLayout.ToPeerAddress, ServiceLayout.PeerLow,
-            ServiceLayout.PeerHigh, ServiceLayout.DialledPort, ServiceLayout.CtRelayed, ServiceLayout.CtRemapped, ServiceLayout.CtRefused, ServiceLayout.CtEntryNode)
+            ServiceLayout.PeerHigh, ServiceLayout.DialledPort, ServiceLayout.DialledProtocol, ServiceLayout.CtRelayed, ServiceLayout.CtRemapped,
+            ServiceLayout.CtRefused, ServiceLayout.CtEntryNode)
         .Numbers(NumberKind.ConntrackZone, ServiceLayout.ServiceZone, ServiceLayout.MasqueradeZone);
 
     public static IContribution[] ForAgent() => [.. ServicesFeature.ForJournals(), new ServicesAgentFeature(), new ApiServerStartStep()];

@@ -54,12 +54,14 @@ public static class NodePortFlows
                       where protocol is not null
                       let toFamily = hostPort.Pod.IsV6 ? toNode.Ipv6() : toNode.Ip()
                       let toAddress = hostPort.Port.Address is { Bits: var bits } address && bits != 0 ? toFamily.To(address) : toFamily
-                      select (Match: toAddress.NwProto(protocol.Value), Port: (ushort)hostPort.Port.Port, HostPort: hostPort);
-        foreach (var (match, port, hostPort) in targets.DistinctBy(target => (target.Match, target.Port)))
+                      select (Match: toAddress, Protocol: protocol.Value, Port: (ushort)hostPort.Port.Port, HostPort: hostPort);
+        foreach (var (match, protocol, port, hostPort) in targets.DistinctBy(target => (target.Match, target.Protocol, target.Port)))
         {
-            yield return Flow(cookie, ServiceLayout.HostPortTable, ServicePriority.HostPort.Mapping, match.TpDst(port),
-                FlowAction.Load(ServiceLayout.DialledPort, port), ServiceFlows.Translate(ServiceLayout.ConntrackTable));
-            yield return Flow(cookie, ServiceLayout.LoadBalanceTable, ServicePriority.ServiceLoadBalance.Choose, match.Reg(ServiceLayout.DialledPort, port),
+            yield return Flow(cookie, ServiceLayout.HostPortTable, ServicePriority.HostPort.Mapping, match.NwProto(protocol).TpDst(port),
+                FlowAction.Load(ServiceLayout.DialledPort, port), FlowAction.Load(ServiceLayout.DialledProtocol, protocol),
+                ServiceFlows.Translate(ServiceLayout.ConntrackTable));
+            yield return Flow(cookie, ServiceLayout.LoadBalanceTable, ServicePriority.ServiceLoadBalance.Choose,
+                match.Reg(ServiceLayout.DialledPort, port).Reg(ServiceLayout.DialledProtocol, protocol),
                 ServiceGroups.DnatTo(new ServiceEndpoint(hostPort.Pod, (ushort)hostPort.Port.ContainerPort)));
         }
     }
@@ -71,7 +73,7 @@ public static class NodePortFlows
     {
         ArgumentNullException.ThrowIfNull(frontend);
         const PipelineTable table = ServiceLayout.LoadBalanceTable;
-        var toFrontend = Family(frontend.IsV6).NwProto(frontend.Protocol).Reg(RegisterLayout.SelectGroup, ServiceGroups.IdOf(frontend, TrafficPolicy.Cluster));
+        var toFrontend = Family(frontend.IsV6).Reg(RegisterLayout.SelectGroup, ServiceGroups.IdOf(frontend, TrafficPolicy.Cluster));
         yield return Flow(cookie, table, ServicePriority.ServiceLoadBalance.NoPeerEndpoint, toFrontend.Reg(ServiceLayout.ToPeerAddress, 1));
         foreach (var onPeer in frontend.Endpoints.Concat(frontend.HintedAway ?? []).GroupBy(endpoint => peerOf(endpoint.Address)).Where(g => g.Key is not null))
         {
@@ -101,7 +103,7 @@ public static class NodePortFlows
     /// <summary>With session affinity the client's address decides, and otherwise its port.</summary>
     private static Match Choose(Match match, ServiceFrontend frontend, int choice) => frontend.AffinitySeconds > 0
         ? match.Reg((frontend.IsV6 ? OxmField.Ipv6Src : OxmField.IpSrc)[0, 3], (uint)choice)
-        : match.TpSrc((ushort)(choice << PortShift), (Choices - 1) << PortShift);
+        : match.NwProto(frontend.Protocol).TpSrc((ushort)(choice << PortShift), (Choices - 1) << PortShift);
 
     private static Match FromPods(NetworkParameters network) => Match.Any.FromSource(PacketSource.Pod).InNetwork(network);
 }
