@@ -13,6 +13,9 @@ namespace Fabric.Services.Agent;
 /// </summary>
 public static class ServiceFlows
 {
+    /// <summary>The ICMP types of "destination unreachable".</summary>
+    private const byte Unreachable = 3, UnreachableV6 = 1;
+
     /// <summary>The source address of hairpin connections, which a Service sends back to the client pod. Replies to it go to the bridge.</summary>
     private static readonly IpAddress[] s_hairpinSources = [IpAddress.Parse("169.254.1.2"), IpAddress.Parse("100::2")];
 
@@ -50,13 +53,19 @@ public static class ServiceFlows
                 family.NwProto(PortRange.Tcp).Reg(ServiceLayout.ZoneChecked, 0).CtState(CtStates.New | CtStates.Trk).TcpFlags(0, TcpFlag.Syn),
                 FlowAction.Load(ServiceLayout.ZoneChecked, 1), FlowAction.Ct(zoneField: RegisterLayout.Zone, table: (byte)ServiceLayout.ConntrackTable));
             var (source, target) = v6 ? (OxmField.Ipv6Src, OxmField.Ipv6Dst) : (OxmField.IpSrc, OxmField.IpDst);
-            Add(PipelineTable.Conntrack, ServicePriority.Conntrack.HairpinReply,
-                Match.Any.FromSource(PacketSource.Pod).InNetwork(network).To(s_hairpinSources[v6 ? 1 : 0]),
+            var hairpinReply = Match.Any.FromSource(PacketSource.Pod).InNetwork(network).To(s_hairpinSources[v6 ? 1 : 0]);
+            Add(PipelineTable.Conntrack, ServicePriority.Conntrack.HairpinReply, hairpinReply,
                 FlowAction.Move(source, target), Translate(ServiceLayout.EndpointConntrackTable));
+            Add(PipelineTable.Conntrack, ServicePriority.Conntrack.HairpinError,
+                v6 ? hairpinReply.Icmp6().IcmpV6Type(UnreachableV6) : hairpinReply.Icmp().IcmpType(Unreachable),
+                FlowAction.Ct(zone: ServiceLayout.MasqueradeZone, nat: NatAction.Existing), Translate(ServiceLayout.EndpointConntrackTable));
             flows.AddRange(ServiceLookupFlows.For(network, cookie, v6));
             flows.AddRange(SourcePortFlows.For(network, cookie, v6));
-            Add(ServiceLayout.EndpointConntrackTable, ServicePriority.EndpointConntrack.HairpinReply, family.CtState(CtStates.Rpl | CtStates.Trk),
-                FlowAction.Move(OxmField.EthSrc, OxmField.EthDst), FlowAction.SetField(OxmField.EthSrc, network.VirtualMac.Bits), FlowAction.ToInPort);
+            FlowAction[] backToPod =
+                [FlowAction.Move(OxmField.EthSrc, OxmField.EthDst), FlowAction.SetField(OxmField.EthSrc, network.VirtualMac.Bits), FlowAction.ToInPort];
+            Add(ServiceLayout.EndpointConntrackTable, ServicePriority.EndpointConntrack.HairpinReply, family.CtState(CtStates.Rpl | CtStates.Trk), backToPod);
+            Add(ServiceLayout.EndpointConntrackTable, ServicePriority.EndpointConntrack.HairpinDatagram,
+                Match.Any.FromSource(PacketSource.Pod).From(s_hairpinSources[v6 ? 1 : 0]), backToPod);
             Add(ServiceLayout.EndpointConntrackTable, ServicePriority.EndpointConntrack.Track, family,
                 FlowAction.Load(RegisterLayout.Translated, 1), ServiceGroups.Track);
             Add(PipelineTable.Forward, ServicePriority.Forward.Refused, family.InNetwork(network).Reg(ServiceLayout.Refused, 1),
@@ -131,6 +140,11 @@ public static class ServiceFlows
                     FlowAction.SetField(address.IsV6 ? OxmField.Ipv6Src : OxmField.IpSrc, hairpinSource.ToIPAddress()),
                     .. PodFlows.SetMacs(network, pod), FlowAction.ToInPort,
                 ]),
+                // Only conntrack can restore the address in the datagram that an ICMP error quotes.
+                Flow(cookie, ServiceLayout.EndpointConntrackTable, ServicePriority.EndpointConntrack.HairpinDatagram,
+                    fromPod.To(address).NwProto(PortRange.Udp).IpFrag(IpFragment.No),
+                    FlowAction.Ct(commit: true, zone: ServiceLayout.MasqueradeZone, table: (byte)ServiceLayout.EndpointConntrackTable,
+                        nat: NatAction.Src(hairpinSource.ToIPAddress()))),
                 SourcePortFlows.RemapPort(fromPod, address, cookie),
                 .. network.IsUserspace && !address.IsV6 ? UserspaceFragmentFlows.ForHairpin(network, pod, address, hairpinSource, cookie) : [],
             ];

@@ -15,6 +15,7 @@ internal static class ServicePriority
     {
         public const ushort NotExternal = 320;
         public const ushort HairpinFragment = 310;
+        public const ushort HairpinError = 305;
         public const ushort HairpinReply = 300;
         /// <summary>For IP fragments on the userspace datapath.</summary>
         public const ushort Reorder = 260;
@@ -102,6 +103,7 @@ internal static class ServicePriority
     {
         public const ushort HairpinReply = 300;
         public const ushort HairpinFragment = 210;
+        public const ushort HairpinDatagram = 205;
         public const ushort Hairpin = 200;
         public const ushort MarkPeer = 195;
         public const ushort ErrorToPeer = 185;
@@ -148,7 +150,7 @@ internal static class ServicePriority
 
     internal static Reservations ServicePriorities(this Reservations reservations) => reservations
         .Priorities(PipelineTable.Classifier, Classifier.Relayed)
-        .Priorities(PipelineTable.Conntrack, Conntrack.NotExternal, Conntrack.PodToPortal)
+        .Priorities(PipelineTable.Conntrack, Conntrack.NotExternal, Conntrack.HairpinError, Conntrack.PodToPortal)
         .Priorities(PipelineTable.Conntrack, Conntrack.HairpinFragment, Conntrack.HairpinReply, Conntrack.Reorder, Conntrack.LookUp, Conntrack.LookupHit,
             Conntrack.SourceRange, Conntrack.Frontend, Conntrack.NodeAddress, Conntrack.FirstFragment, Conntrack.UnknownPort)
         .Priorities(ServiceLayout.NodePortTable, NodePort.Frontend)
@@ -165,6 +167,7 @@ internal static class ServicePriority
             ServiceLoadBalance.NoPeerEndpoint, ServiceLoadBalance.Affinity, ServiceLoadBalance.Choose)
         .Priorities(ServiceLayout.EndpointDnatTable, EndpointDnat.Endpoint)
         .Priorities(ServiceLayout.EndpointConntrackTable, EndpointConntrack.HairpinReply, EndpointConntrack.HairpinFragment, EndpointConntrack.Hairpin,
+            EndpointConntrack.HairpinDatagram,
             EndpointConntrack.MarkPeer, EndpointConntrack.ErrorToPeer, EndpointConntrack.HostToPod, EndpointConntrack.ExternalToPeer,
             EndpointConntrack.ErrorToHost, EndpointConntrack.HostToHost, EndpointConntrack.Track)
         .Priorities(ServiceLayout.SourceTable, ServiceSource.Error, ServiceSource.Reply, ServiceSource.Unsolicited, ServiceSource.Refused,
