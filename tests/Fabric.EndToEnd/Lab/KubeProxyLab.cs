@@ -1,3 +1,4 @@
+using Fabric.KubernetesApi;
 using Fabric.Lab;
 
 namespace Fabric.EndToEnd;
@@ -12,14 +13,17 @@ public class KubeProxyLab() : OutsideServerLab("vxlan", "10.96.0.0/12,fd00:10:96
     internal AgentProcess StartProxy(EndToEndNode node, string mode)
     {
         node.Namespace.Ip("route", "replace", "default", "via", ServiceLab.Outside);
-        return AgentProcess.Start(node.Namespace, Path.Combine(node.Ovs.Folder, "kube-proxy.log"), new Dictionary<string, string>
+        return StartProxy(Server, node, mode);
+    }
+
+    internal static AgentProcess StartProxy(LabApi server, EndToEndNode node, string mode) =>
+        AgentProcess.Start(node.Namespace, Path.Combine(node.Ovs.Folder, "kube-proxy.log"), new Dictionary<string, string>
         {
-            ["kubeconfig"] = Server.KubeconfigFor($"proxy-{node.Lab.Name}"),
+            ["kubeconfig"] = server.KubeconfigFor($"proxy-{node.Lab.Name}"),
             ["hostname-override"] = node.Lab.Name,
             ["proxy-mode"] = mode,
             ["cluster-cidr"] = node.Options["cluster-cidr"],
             // The limit is the whole machine's.
             ["conntrack-max-per-core"] = "0",
         }, Program);
-    }
 }

@@ -46,6 +46,7 @@ internal static class Shards
         ("teams", 15, Needs.Ui, ["Archive/Team*"]),
         ("archive", 10, Needs.None, ["Archive/*"]),
         ("domain-names", 10, Needs.None, ["DomainNames/*"]),
+        ("real-ends", 10, Needs.None, ["Policy/RealEnds/*"]),
         ("policies", 15, Needs.None, ["*Policy*", "FlowRecords/*", "WhatIf/*"]),
         ("services", 15, Needs.None, ["*Service*"]),
         ("addresses", 15, Needs.None, ["VirtualIps/*", "Egress/*", "Cilium/ConvertedCluster"]),
@@ -74,6 +75,7 @@ internal static class Shards
             // The API server must be in the guest, because it connects to the history server.
             new("kernel-teams", Minutes(20), InGuest(EndToEnd, ClassSelection.Of("Archive/TeamIsolation")) with { KubernetesOption = "--api-server-inside" }),
             new("kernel-model", Minutes(20), InGuest(EndToEnd, ClassSelection.Of("Model/*")).WithKubernetes()),
+            new("kernel-real-ends", Minutes(10), InGuest(EndToEnd, ClassSelection.Of("Policy/RealEnds/*")).WithKubernetes()),
             new("kernel-recovery", Minutes(10), InGuest(EndToEnd, ClassSelection.Of("HostChanges", "Journal*", "OvsRestart"))),
             new("kernel-networks", Minutes(15), InGuest(EndToEnd, ClassSelection.Of("ProviderNetwork", "VirtualNetwork")).WithKubernetes()),
             new("kernel-features", Minutes(15), InGuest(KernelTests, new(null, ["Encryption/*"]))),
