@@ -20,7 +20,10 @@ public sealed record MirrorRow(
     internal const string Table = "Mirror";
 
     internal static readonly OvsdbMonitorTable Columns = new(
-        Table, ["name", "select_src_port", "select_dst_port", "output_port", "external_ids"]);
+        Table, ["name", "select_src_port", "select_dst_port", "output_port", "external_ids", "select_all"]);
+
+    /// <summary><c>select_all</c>: the packets of all ports are copied.</summary>
+    public bool SelectsAll { get; init; }
 
     /// <summary>Whether it neither selects nor outputs anything.</summary>
     public bool IsEmpty => Sources.IsEmpty && Destinations.IsEmpty && Output is null;
@@ -31,5 +34,8 @@ public sealed record MirrorRow(
         row["select_src_port"].ToUuids(),
         row["select_dst_port"].ToUuids(),
         row["output_port"].Uuid,
-        row["external_ids"].ToTextMap());
+        row["external_ids"].ToTextMap())
+    {
+        SelectsAll = row["select_all"].Truth == true,
+    };
 }

@@ -56,5 +56,5 @@ public sealed class CompatibilityAgentFeature : AgentFeature
 
     public override IEnumerable<Command> NewCommands(TimeProvider time) => [new RemoveCiliumCommand(time).Create()];
 
-    public override HostCleanup CleanupOf(RawOptions options) => OvsCniParts.Cleanup(options) with { LinkGroups = [VlanInterfaces.Group] };
+    public override HostCleanup CleanupOf(RawOptions options) => OvsCniParts.Cleanup(options) with { LinkGroups = [VlanInterfaces.Group, FilterLinks.Group] };
 }

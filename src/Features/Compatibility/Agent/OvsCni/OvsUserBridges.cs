@@ -27,6 +27,7 @@ public sealed class OvsUserBridges(string defaultEndpoint, NodeName node, TimePr
 
     private readonly SortedDictionary<string, Task<WatchedBridges>> _databases = new(StringComparer.Ordinal);
     private readonly PortMirrors _mirrors = new(node);
+    private readonly FilterLinks _links = new(host ?? NetworkNamespace.Own);
 
     public Action? Changed { get; set; }
 
@@ -49,6 +50,7 @@ public sealed class OvsUserBridges(string defaultEndpoint, NodeName node, TimePr
             var comparison = new UserPortComparison(db.View, node);
             var repairs = desired.Select(comparison.Compare).OfType<UserPortRepair>().ToImmutableArray();
             UnflushedFilters.UnionWith(comparison.NewFilters);
+            await _links.EnsureAsync(database, comparison.Links, cancellationToken);
             await CommitIfAnyAsync(db, comparison.Transaction, cancellationToken);
             // A lost port has also lost its mirror roles. As with ovs-cni, other external changes to a mirror are preserved.
             foreach (var port in desired.Where(p => repairs.Any(r => r.WasCreated && r.Attachment == p.Attachment)))
@@ -84,7 +86,7 @@ public sealed class OvsUserBridges(string defaultEndpoint, NodeName node, TimePr
                     isTransient: false);
             }
             var view = db.View;
-            var onUserBridge = view.Interfaces.GetValueOrDefault(new FilterBridge(name).Patch) ?? view.Interfaces[name.Value];
+            var onUserBridge = view.Interfaces.GetValueOrDefault(new FilterBridge(name).UserEnd) ?? view.Interfaces[name.Value];
             return new UserPort((int)(onUserBridge.OfPort ?? ofPort), onUserBridge.Uuid.ToString());
         }, cancellationToken);
 
@@ -147,6 +149,11 @@ public sealed class OvsUserBridges(string defaultEndpoint, NodeName node, TimePr
             }
             foreach (var filter in view.Bridges.Values.Where(b => FilterBridge.ZoneOf(b) is not null && IsObsolete(b.ExternalIds)))
                 await db.CommitAsync(OpenVSwitchTransactions.RemoveBridge(filter), cancellationToken);
+            if (_links.MayHaveAny(database))
+            {
+                await db.RefreshAsync(cancellationToken);
+                await _links.PruneAsync(database, db.View, cancellationToken);
+            }
             return true;
 
             bool IsObsolete(ImmutableSortedDictionary<string, string> ids) => ids.GetValueOrDefault(ExternalIds.Node) == node.Value

@@ -17,13 +17,18 @@ internal sealed class UserPortComparison(OpenVSwitchView view, NodeName node)
     /// <summary>The filter bridges to which <see cref="Transaction"/> assigns a conntrack zone.</summary>
     public List<string> NewFilters { get; } = [];
 
+    /// <summary>The filter bridges that need a veth pair before <see cref="Transaction"/> is committed.</summary>
+    public List<(FilterBridge Filter, bool IsUserspace)> Links { get; } = [];
+
     /// <summary>The problems with the port; null if there are none. A filter bridge that comes or goes with a policy is none.</summary>
     public UserPortRepair? Compare(DesiredUserPort desired)
     {
         if (!view.Bridges.TryGetValue(desired.Port.Bridge, out var bridge))
             return new UserPortRepair(desired.Attachment, [$"its bridge {desired.Port.Bridge} was missing"], $"there is no bridge {desired.Port.Bridge}");
         var filter = new FilterBridge(desired.Name);
-        desired = desired with { IsFiltered = desired.IsFiltered ?? (view.Bridges.ContainsKey(filter.Name) || view.Interfaces.ContainsKey(filter.Patch)) };
+        desired = desired with { IsFiltered = desired.IsFiltered ?? (view.Bridges.ContainsKey(filter.Name) || view.Interfaces.ContainsKey(filter.UserEnd)) };
+        if (desired.IsFiltered == true && IsMirrored(desired))
+            Links.Add((filter, bridge.DatapathType == "netdev"));
         if (!view.Ports.TryGetValue(desired.Name.Value, out var port))
         {
             var spec = SpecOf(desired);
@@ -54,26 +59,37 @@ internal sealed class UserPortComparison(OpenVSwitchView view, NodeName node)
         InterfaceExternalIds = InterfaceIds(desired),
     };
 
-    private static PortSpec PatchSpecOf(DesiredUserPort desired) =>
-        new FilterBridge(desired.Name).PatchSpec() with { OfPortRequest = desired.Port.OfPortRequest, InterfaceExternalIds = InterfaceIds(desired) };
+    private PortSpec UserEndSpecOf(DesiredUserPort desired) => new FilterBridge(desired.Name).UserEndSpec(IsMirrored(desired)) with
+    {
+        OfPortRequest = desired.Port.OfPortRequest, InterfaceExternalIds = InterfaceIds(desired),
+    };
+
+    /// <summary>Whether a mirror selects the port, be it one of ovs-cni's or the user's own.</summary>
+    private bool IsMirrored(DesiredUserPort desired)
+    {
+        var port = view.Ports.GetValueOrDefault(desired.Name.Value)?.Uuid ?? Guid.Empty;
+        return PortMirrors.ListMirrors(view, view.Bridges[desired.Port.Bridge])
+            .Any(mirror => mirror.SelectsAll || mirror.Sources.Contains(port) || mirror.Destinations.Contains(port));
+    }
 
     private void CompareInterfaces(DesiredUserPort desired, BridgeRow bridge, PortRow port, ImmutableArray<string>.Builder findings)
     {
         var filter = new FilterBridge(desired.Name);
         var device = view.Interfaces.GetValueOrDefault(desired.Name.Value);
-        var patch = view.Interfaces.GetValueOrDefault(filter.Patch);
+        var userEnd = view.Interfaces.GetValueOrDefault(filter.UserEnd);
         var isDirect = device is not null && port.Interfaces.SequenceEqual([device.Uuid]) && !view.Bridges.ContainsKey(filter.Name);
-        var isFiltered = filter.IsIntact(view, bridge);
+        var isFiltered = filter.IsIntact(view, bridge, IsMirrored(desired));
         if (desired.IsFiltered == true ? isFiltered : isDirect)
         {
             CompareInterface(DeviceSpecOf(desired), device!, findings);
             if (isFiltered)
-                CompareInterface(PatchSpecOf(desired), patch!, findings);
+                CompareInterface(UserEndSpecOf(desired), userEnd!, findings);
             return;
         }
-        if (!isDirect && !isFiltered)
-            findings.Add(patch is null ? "its port had another interface" : $"its filter bridge {filter.Name} was missing or changed");
-        Transaction = InsertInterfaces(desired, bridge, (patch ?? device)?.OfPort, out var inserted)
+        var hasOtherLink = filter.IsIntact(view, bridge, !IsMirrored(desired));
+        if (!isDirect && !isFiltered && !hasOtherLink)
+            findings.Add(userEnd is null ? "its port had another interface" : $"its filter bridge {filter.Name} was missing or changed");
+        Transaction = InsertInterfaces(desired, bridge, (userEnd ?? device)?.OfPort, out var inserted)
             .With(new OvsdbOperation.Update("Port", [OvsdbCondition.Row(port.Uuid)], OvsdbRow.Empty.With("interfaces", inserted)));
     }
 
@@ -93,9 +109,9 @@ internal sealed class UserPortComparison(OpenVSwitchView view, NodeName node)
             _zones.Add(zone);
             NewFilters.Add(filter.Name);
         }
-        transaction = WithInterface(transaction, PatchSpecOf(desired), ofPort, out inserted);
+        transaction = WithInterface(transaction, UserEndSpecOf(desired), ofPort, out inserted);
         transaction = WithInterface(transaction, DeviceSpecOf(desired), ofPort: null, out var device);
-        return filter.Insert(transaction, device, bridge, zone, OwnerIds(desired));
+        return filter.Insert(transaction, device, bridge, IsMirrored(desired), zone, OwnerIds(desired));
     }
 
     /// <summary>Appends the insert of an Interface. An existing row is updated instead, so it keeps what others have set, such as a rate limit.</summary>
@@ -105,7 +121,7 @@ internal sealed class UserPortComparison(OpenVSwitchView view, NodeName node)
         if (!view.Interfaces.TryGetValue(spec.Name, out var existing))
             return transaction.Insert("Interface", spec.InterfaceColumns.With("ofport", number), out row);
         row = existing.Uuid;
-        var columns = OvsdbRow.Empty.With("type", spec.Type).With("options", OvsdbValue.TextMap(existing.Options.SetItems(spec.Options)))
+        var columns = OvsdbRow.Empty.With("type", spec.Type).With("options", OvsdbValue.TextMap(existing.Options.Remove("peer").SetItems(spec.Options)))
             .With("ofport", number).With("ofport_request", spec.OfPortRequest is { } requested ? requested : OvsdbValue.EmptySet);
         return transaction.With(new OvsdbOperation.Update("Interface", [OvsdbCondition.Row(existing.Uuid)], columns));
     }

@@ -61,6 +61,7 @@ internal sealed class WatchedBridges : IAsyncDisposable
         {
             "Bridge" => Bridges.Contains(name) || Rows.Contains(name),
             "Port" or "Interface" => Rows.Contains(name),
+            "Mirror" => true,
             _ => false,
         };
     }

@@ -70,6 +70,7 @@ public sealed class OvsCniPolicyTests(PolicyLab lab) : IClassFixture<PolicyLab>
 
         await DeletePolicyAsync();
         await UntilAsync(() => FilterBridges().Length == 0 && other.Pod.Pings(Db), "the policy is gone");
+        await UntilAsync(() => !lab.First.Namespace.Ip("link").Contains("filter bridge link", StringComparison.Ordinal), "the mirrored port's veth pair is gone");
         Assert.Equal(before, PortOf(db));
         await connection.MustWorkAsync(100_000);
         Assert.DoesNotContain(complaints.Of(lab.First), complaint => complaint.Contains("was repaired", StringComparison.Ordinal));
@@ -91,7 +92,7 @@ public sealed class OvsCniPolicyTests(PolicyLab lab) : IClassFixture<PolicyLab>
             () => Ovs.Ofctl("del-flows", filter),
             () => Ovs.Vsctl("del-br", filter),
             () => Ovs.Vsctl("del-port", db.HostInterface),
-            () => Ovs.Vsctl("del-port", $"{db.HostInterface}-net"),
+            () => Ovs.Vsctl("del-port", $"{db.HostInterface[^Math.Min(13, db.HostInterface.Length)..]}-f"),
             () =>
             {
                 Ovs.KillVswitchd();
