@@ -29,6 +29,9 @@ public static class TunnelPortSpec
         // The outer packet would inherit the inner one's mark, and the host would masquerade or route it by that.
         if (DatapathTypes.IsKernel(bridge.DatapathType))
             options = options.Add("egress_pkt_mark", "0");
+        // A node may learn a smaller path MTU for a peer, as from its own datagram to a node port there. Pods' fragments would then be lost for minutes.
+        if (DatapathTypes.IsKernel(bridge.DatapathType))
+            options = options.Add("df_default", "false");
         return bridge.Overlay == OverlayKind.Gre
             ? options
             : options.Add("dst_port", bridge.OverlayPort.ToString(CultureInfo.InvariantCulture));

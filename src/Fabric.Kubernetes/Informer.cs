@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using Fabric.Actors;
 using Fabric.Messages;
 using Microsoft.Extensions.Logging;
 

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using System.Net;
 using System.Net.Sockets;
-using Fabric.Datapath.Pipeline;
 using Fabric.Entities;
 using Fabric.Linux;
 using Fabric.Linux.Conntrack;

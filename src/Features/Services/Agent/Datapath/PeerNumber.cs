@@ -1,6 +1,4 @@
 using Fabric.Datapath.Pipeline;
-using Fabric.Entities;
-using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 
 namespace Fabric.Services.Agent;

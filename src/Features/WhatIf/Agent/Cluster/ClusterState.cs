@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using Fabric.Kubernetes;
 using Fabric.Messages;
-using Fabric.Policy;
 using Fabric.Services;
 
 namespace Fabric.WhatIf.Agent;

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using Fabric.Kubernetes.Pods;
-using Fabric.Messages;
 using Fabric.Policy;
 
 namespace Fabric.WhatIf.Agent;

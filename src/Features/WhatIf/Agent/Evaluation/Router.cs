@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using Fabric.Diagnosis;
-using Fabric.FlowRecords;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 using Fabric.Policy;
