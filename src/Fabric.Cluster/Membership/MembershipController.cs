@@ -66,7 +66,8 @@ internal sealed class MembershipController(LeaderTerm term, SingletonLeaseRecord
                     term.ReportFault($"this release can't parse lease {lease.Name}; check which release its node runs");
             }
             term.Interfaces = new ClusterInterfaces(leases);
-            term.HostPorts = leases.Where(l => l.Lease.HostPorts?.Length <= NodeLeaseRecord.MaxHostPorts).ToDictionary(l => l.Lease.Node, l => l.Lease.HostPorts);
+            term.HostPorts = leases.Where(l => l.Lease.HostPorts?.Length <= NodeLeaseRecord.MaxHostPorts)
+                .ToDictionary(l => l.Lease.Node, l => l.Lease.HostPorts);
             term.Counters = leases.Where(l => l.Lease.Counters is not null).SelectMany(l => l.Lease.Counters!, (l, counter) => (l.Lease.Node, counter))
                 .ToLookup(entry => entry.counter.Key, entry => (entry.Node, entry.counter.Value), StringComparer.Ordinal);
             switch (await term.Entities.Membership.AskAsync(new Membership.Command.Observe(leases.ToImmutable()), cancellationToken))

@@ -34,7 +34,10 @@ internal sealed class MeshController(LeaderTerm term, VtepMesh.Command.Open open
         }
         var members = term.Members.Members;
         var present = members.Values.Select(m =>
-            new MeshMember(m.Node, m.Uid, m.State, m.Reason, m.Vteps, CidrsInUse(m)) { Addresses = isDefault ? AddressesOf(m) : [], HostPorts = isDefault ? HostPortsOf(m) : null });
+            new MeshMember(m.Node, m.Uid, m.State, m.Reason, m.Vteps, CidrsInUse(m))
+            {
+                Addresses = isDefault ? AddressesOf(m) : [], HostPorts = isDefault ? HostPortsOf(m) : null,
+            });
         var removed = term.Members.Former.Values.Where(f => !members.ContainsKey(f.Node)).GroupBy(f => f.Node)
             .Select(f => f.MaxBy(x => x.Since)!).Select(f => new MeshMember(f.Node, f.Uid, MemberState.Removed, f.Reason, [], []));
         // After a store rollback, the membership may lack a node whose pods still run. Keep it in the mesh until it is explicitly removed.

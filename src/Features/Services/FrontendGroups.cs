@@ -10,7 +10,8 @@ public static class FrontendGroups
     {
         ArgumentNullException.ThrowIfNull(frontend);
         // A group depends only on its policy, so each policy's group is built as if it were the ClusterIP's.
-        return PoliciesOf(frontend, scope).SelectMany(policy => ServiceGroups.For(frontend with { InternalPolicy = policy, Addresses = frontend.Addresses[..1] }));
+        return PoliciesOf(frontend, scope)
+            .SelectMany(policy => ServiceGroups.For(frontend with { InternalPolicy = policy, Addresses = frontend.Addresses[..1] }));
     }
 
     public static IEnumerable<TrafficPolicy> PoliciesOf(ServiceFrontend frontend, ServiceScope scope)

@@ -58,7 +58,7 @@ public sealed class ReservationCoverageTests
         var declared =
             from type in Types()
             // A filter bridge has registers of its own.
-            where type.Type != typeof(Fabric.Compatibility.Agent.FilterPipeline)
+            where type.Type != typeof(Fabric.Compatibility.Agent.FilterLayout)
             from property in type.Type.GetProperties(BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic)
             where property.PropertyType == typeof(Subfield) && !s_views.Contains($"{type.Type.Name}.{property.Name}")
             select new Reservations(type.Owner).Bits((Subfield)property.GetValue(null)!).Items[0].ToString();

@@ -18,7 +18,7 @@ public sealed class CompatibilityAgentFeature : AgentFeature
     public override IEnumerable<OptionSpec> Options => CompatibilityOptions.Specs;
 
     public override Reservations Reservations =>
-        new Reservations("Compatibility").Range(NumberKind.ConntrackZone, FilterPipeline.FirstZone, FilterPipeline.LastZone);
+        new Reservations("Compatibility").Range(NumberKind.ConntrackZone, FilterLayout.FirstZone, FilterLayout.LastZone);
 
     public static IContribution[] ForAgent() =>
     [

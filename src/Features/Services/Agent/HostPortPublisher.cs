@@ -10,7 +10,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.Services.Agent;
 
-/// <summary>Tells this node's bridge and all peers which pods its host ports lead to, so that they translate their pods' connections before policies apply.</summary>
+/// <summary>Tells this node's bridge and all peers which pods its host ports lead to, so that their policies see the real server.</summary>
 /// <remarks>The ports come from the Pod objects, because the plugin portmap may serve them. Lives on the event loop.</remarks>
 internal sealed class HostPortPublisher(
     KubernetesLink kubernetes, NodeProjection projection, ServiceFollower services, ClusterLink cluster, WorkQueues queues, ILogger<HostPortPublisher> log)

@@ -141,7 +141,8 @@ internal static class PolicyFlows
     internal static PolicyFlowPart ForHostTranslated(Vni network, ConnectionTuple dialled, bool isAllowed)
     {
         var match = PolicyMatches.Existing(network, dialled);
-        return new(PolicyOwner.Of(new Cidr(dialled.Source, dialled.Source.Width)), Key(PipelineTable.EgressAdmin, PolicyPriority.Rules.HostTranslated, match), 0,
+        return new(PolicyOwner.Of(new Cidr(dialled.Source, dialled.Source.Width)),
+            Key(PipelineTable.EgressAdmin, PolicyPriority.Rules.HostTranslated, match), 0,
             isAllowed ? [Goto(PipelineTable.Forward)] : ActionList.Drop);
     }
 

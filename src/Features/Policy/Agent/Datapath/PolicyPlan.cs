@@ -29,7 +29,8 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
     /// <summary>Updates the policy flows in a plan to match a state.</summary>
     /// <param name="listening">See <see cref="PolicyFlowSource.ListeningPorts"/>.</param>
     /// <param name="translations">See <see cref="PolicyFlowSource.HostTranslations"/>.</param>
-    public Plan Update(Plan plan, NodeState state, ImmutableDictionary<AttachmentId, PodListeningPorts> listening, ImmutableHashSet<HostTranslation> translations)
+    public Plan Update(
+        Plan plan, NodeState state, ImmutableDictionary<AttachmentId, PodListeningPorts> listening, ImmutableHashSet<HostTranslation> translations)
     {
         var isSame = ReferenceEquals(state.Policies, _policies);
         if (isSame && ReferenceEquals(listening, _listeningPorts) && ReferenceEquals(translations, _translations)

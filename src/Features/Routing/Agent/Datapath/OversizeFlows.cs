@@ -28,7 +28,8 @@ public static class OversizeFlows
                 Family(isV6).Reg(RoutingLayout.Refragmented, 1).CtState(0, CtStates.Trk),
                 FlowAction.Ct(zoneField: RegisterLayout.Zone, table: (byte)PipelineTable.Forward));
         }
-        yield return Flow(cookie, AfterForward, RoutingPriority.IngressAdmin.Refragmented, Match.Any.Reg(RoutingLayout.Refragmented, 1), Goto(PipelineTable.Output));
+        yield return Flow(cookie, AfterForward, RoutingPriority.IngressAdmin.Refragmented,
+            Match.Any.Reg(RoutingLayout.Refragmented, 1), Goto(PipelineTable.Output));
         yield return Flow(cookie, PipelineTable.Output, RoutingPriority.Output.SizeCheck,
             Match.Any.FromSource(PacketSource.Pod).Reg(RoutingLayout.Refragmented, 0).Reg(RegisterLayout.OutPort, network.TunnelPort.Value).InNetwork(network),
             new CheckPacketLargerAction((ushort)Math.Min(ushort.MaxValue, tunnelMtuBytes + EthernetHeaderBytes), RoutingLayout.Oversize),

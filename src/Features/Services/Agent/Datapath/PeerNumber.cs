@@ -3,7 +3,7 @@ using Fabric.Ovs.OpenFlow;
 
 namespace Fabric.Services.Agent;
 
-/// <summary>Identifies a peer in registers and conntrack labels, by the owner id of its flows. That depends only on its name, so it survives restarts.</summary>
+/// <summary>Identifies a peer in registers and conntrack labels, by the owner id of its flows. That depends only on its name.</summary>
 internal static class PeerNumber
 {
     public static FlowAction[] Load(Peer peer) =>

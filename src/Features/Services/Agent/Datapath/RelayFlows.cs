@@ -51,8 +51,8 @@ public static class RelayFlows
         }
     }
 
-    /// <summary>Keeps the replies to this node's own connections, which a peer relays, from direct routing's size check. The host would take them for itself.</summary>
-    /// <remarks>The kernel fragments a large tunnel packet, or answers with an ICMP error. That has the MACs swapped, and so arrives as a relayed packet.</remarks>
+    /// <summary>Keeps the replies to this node's own relayed connections from direct routing's size check, where the host would take them for itself.</summary>
+    /// <remarks>The kernel fragments a large tunnel packet, or answers with an ICMP error. That has the MACs swapped, so it counts as relayed.</remarks>
     public static Flow ForOwnAddress(NetworkParameters network, IpAddress address, Cookie cookie) => Flow(
         cookie, PipelineTable.Output, ServicePriority.Output.ReplyToOwnNode,
         Match.Any.InNetwork(network).CtState(CtStates.Rpl | CtStates.Trk).IsRelayedConnection().To(address),
@@ -68,14 +68,16 @@ public static class RelayFlows
         var toPeer = Match.Any.FromSource(PacketSource.Gateway).Reg(RegisterLayout.OutPort, network.TunnelPort.Value).CtState(0, CtStates.Rpl);
         foreach (var block in PodNetworkOf(network))
             yield return Flow(cookie, PipelineTable.Output, ServicePriority.Output.FromCluster, toPeer.From(block), output);
-        yield return Flow(cookie, PipelineTable.Output, ServicePriority.Output.Relay, toPeer, FlowAction.SetField(OxmField.EthSrc, VirtualMac.RelayMarker.Bits), output);
+        yield return Flow(cookie, PipelineTable.Output, ServicePriority.Output.Relay, toPeer,
+            FlowAction.SetField(OxmField.EthSrc, VirtualMac.RelayMarker.Bits), output);
     }
 
     private static IEnumerable<Flow> AtPodsNode(NetworkParameters network, Cookie cookie)
     {
         // A relayed packet may have any source, so it must not pass for a pod's, reach the host, or answer a pod's own connection.
         var relayed = Match.Any.Reg(ServiceLayout.Relayed, 1);
-        foreach (var match in PodNetworkOf(network).Select(block => relayed.From(block)).Concat(network.Gateway!.Addresses.Select(address => relayed.To(address))))
+        var fromPods = PodNetworkOf(network).Select(block => relayed.From(block));
+        foreach (var match in fromPods.Concat(network.Gateway!.Addresses.Select(address => relayed.To(address))))
             yield return Flow(cookie, PipelineTable.Conntrack, ServicePriority.Conntrack.NotExternal, match);
         yield return Flow(cookie, PipelineTable.ConntrackState, ServicePriority.ConntrackState.RelayedReply, relayed.CtState(CtStates.Rpl | CtStates.Trk));
 

@@ -47,7 +47,8 @@ internal static class ServiceConnections
     {
         (IpAddress? Address, ushort Port)[] destinations =
         [
-            .. (scope == ServiceScope.All ? [false, true] : Array.Empty<bool>()).Select(isRestricted => old.Portal(isRestricted)).Select(p => ((IpAddress?)p.Address, p.Port)),
+            .. (scope == ServiceScope.All ? [false, true] : Array.Empty<bool>()).Select(isRestricted => old.Portal(isRestricted))
+                .Select(p => ((IpAddress?)p.Address, p.Port)),
             .. old.NodePort == 0 ? Array.Empty<(IpAddress?, ushort)>() : [(null, old.NodePort)],
         ];
         return from removed in old.Endpoints.Select(e => (e.Address, e.Port)).Except((@new?.Endpoints ?? []).Select(e => (e.Address, e.Port)))

@@ -175,5 +175,6 @@ internal static class ServicePriority
             ServiceSource.ToPeer, ServiceSource.ToHost)
         .Priorities(PipelineTable.Forward, Forward.RelayedReply, Forward.Refused)
         .Priorities(PipelineTable.Commit, Commit.External, Commit.Refused, Commit.HostToService, Commit.ToService, Commit.NoLongerToService)
-        .Priorities(PipelineTable.Output, Output.RemappedReply, Output.ReplyToOwnNode, Output.MasqueradedReply, Output.FromCluster, Output.Relay, Output.ServiceReply);
+        .Priorities(PipelineTable.Output, Output.RemappedReply, Output.ReplyToOwnNode, Output.MasqueradedReply,
+            Output.FromCluster, Output.Relay, Output.ServiceReply);
 }

@@ -39,7 +39,8 @@ internal static class SourcePortFlows
     public static IEnumerable<Flow> ForExternalClients(NetworkParameters network, Cookie cookie, bool v6)
     {
         var (family, remapAddress) = (Family(v6), ServicePortal.RemapAddress(v6));
-        var (source, target, originalSource) = v6 ? (OxmField.Ipv6Src, OxmField.Ipv6Dst, OxmField.CtIpv6Src) : (OxmField.IpSrc, OxmField.IpDst, OxmField.CtNwSrc);
+        var (source, target, originalSource) =
+            v6 ? (OxmField.Ipv6Src, OxmField.Ipv6Dst, OxmField.CtIpv6Src) : (OxmField.IpSrc, OxmField.IpDst, OxmField.CtNwSrc);
         var relayed = family.Reg(ServiceLayout.Relayed, 1).Reg(ServiceLayout.PortChecked, 0);
         var local = family.FromSource(PacketSource.Gateway).Reg(RegisterLayout.FromNode, 0).InNetwork(network).Reg(ServiceLayout.PortChecked, 0);
         var established = CtStates.Est | CtStates.Trk;
@@ -52,7 +53,8 @@ internal static class SourcePortFlows
             Flow(cookie, ServiceLayout.SourcePortTable, ServicePriority.SourcePort.Restore,
                 family.Reg(ServiceLayout.PortChecked, 1).CtState(CtStates.Snat | CtStates.Trk, CtStates.Inv).From(remapAddress),
                 FlowAction.Move(originalSource, source), FlowAction.Load(ServiceLayout.Remapped, 1), ServiceGroups.Track),
-            Flow(cookie, PipelineTable.Output, ServicePriority.Output.RemappedReply, family.CtState(CtStates.Rpl | CtStates.Trk).Reg(ServiceLayout.CtRemapped, 1),
+            Flow(cookie, PipelineTable.Output, ServicePriority.Output.RemappedReply,
+                family.CtState(CtStates.Rpl | CtStates.Trk).Reg(ServiceLayout.CtRemapped, 1),
                 FlowAction.SetField(target, remapAddress.ToIPAddress()),
                 FlowAction.Ct(zone: ServiceLayout.MasqueradeZone, table: (byte)PipelineTable.Output, nat: NatAction.Existing)),
         ];

@@ -72,10 +72,10 @@ internal sealed class FilteredPod : IDisposable
         _ovs.Appctl("revalidator/purge");
 
         Task<bool> ApplyOnceAsync() =>
-            new FilterConnection(openFlow, Guid.Empty, FilterPipeline.FirstZone, connections, TimeProvider.System).ApplyAsync(filter, default);
+            new FilterConnection(openFlow, Guid.Empty, FilterLayout.FirstZone, connections, TimeProvider.System).ApplyAsync(filter, default);
     }
 
-    public void LoseConntrack() => _ovs.Ofctl("ct-flush-zone", _filter.Name, $"{FilterPipeline.FirstZone}");
+    public void LoseConntrack() => _ovs.Ofctl("ct-flush-zone", _filter.Name, $"{FilterLayout.FirstZone}");
 
     /// <summary>Sends a broadcast frame with an IPv4 UDP datagram from the pod's side.</summary>
     /// <param name="vlans">Its 802.1Q tags.</param>

@@ -8,7 +8,7 @@ using Fabric.Services;
 
 namespace Fabric.Node.Tests.Pipeline;
 
-/// <summary>An external client of a pod on node 2, through either node, with Fabric's proxy and with rules that translate and masquerade as kube-proxy's do.</summary>
+/// <summary>An external client of a pod on node 2, through either node, with Fabric's proxy and with rules like kube-proxy's.</summary>
 [Trait("Feature", "services")]
 public sealed class RelayTrafficTests(PipelineLab lab) : IClassFixture<PipelineLab>
 {

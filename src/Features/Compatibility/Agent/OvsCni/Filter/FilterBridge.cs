@@ -81,7 +81,7 @@ internal sealed class FilterBridge(InterfaceName device)
     /// <exception cref="SwitchException">All are.</exception>
     public static ushort FreeZone(IReadOnlySet<ushort> taken)
     {
-        for (var zone = FilterPipeline.FirstZone; zone <= FilterPipeline.LastZone; zone++)
+        for (var zone = FilterLayout.FirstZone; zone <= FilterLayout.LastZone; zone++)
         {
             if (!taken.Contains((ushort)zone))
                 return (ushort)zone;

@@ -3,7 +3,7 @@ using System.Net.Sockets;
 using Fabric.Datapath.Pipeline;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
-using static Fabric.Compatibility.Agent.FilterPipeline;
+using static Fabric.Compatibility.Agent.FilterLayout;
 using static Fabric.Ovs.OpenFlow.FlowAction;
 
 namespace Fabric.Compatibility.Agent;
@@ -142,8 +142,8 @@ internal static class FilterFlows
     {
         var commit = Ct(commit: true, zone: zone, exec: [SetField(OxmField.CtMark, side.Port, side.Port)]);
         foreach (var v6 in s_families)
-            yield return New(FilterPipeline.Output, 200, side.Arriving().Family(v6).Reg(Begins, 1), commit, side.Pass());
-        yield return New(FilterPipeline.Output, 100, side.Arriving(), side.Pass());
+            yield return New(FilterLayout.Output, 200, side.Arriving().Family(v6).Reg(Begins, 1), commit, side.Pass());
+        yield return New(FilterLayout.Output, 100, side.Arriving(), side.Pass());
     }
 
     private static Match MidStream(FilterSide side, bool v6) =>

@@ -30,7 +30,10 @@ internal sealed class FilterLinks(NetworkNamespace host)
             foreach (var (filter, isUserspace) in pairs.Where(pair => links.FindLink(pair.Filter.UserEnd) is not { IsLowerUp: true }))
             {
                 if (links.FindLink(filter.UserEnd) is null)
-                    links.CreateVeth(new VethPair { Name = filter.UserEnd, PeerName = filter.NetworkPort, MtuBytes = MtuBytes, Group = Group, PeerGroup = Group });
+                {
+                    links.CreateVeth(
+                        new VethPair { Name = filter.UserEnd, PeerName = filter.NetworkPort, MtuBytes = MtuBytes, Group = Group, PeerGroup = Group });
+                }
                 foreach (var end in (string[])[filter.NetworkPort, filter.UserEnd])
                 {
                     if (isUserspace)

@@ -2,7 +2,7 @@ using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 using Fabric.Policy;
 using Fabric.Policy.Agent;
-using static Fabric.Compatibility.Agent.FilterPipeline;
+using static Fabric.Compatibility.Agent.FilterLayout;
 
 namespace Fabric.Compatibility.Agent;
 

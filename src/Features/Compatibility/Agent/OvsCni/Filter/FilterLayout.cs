@@ -4,7 +4,7 @@ using Fabric.Policy;
 namespace Fabric.Compatibility.Agent;
 
 /// <summary>The ports, tables and registers of a filter bridge. Only the conntrack zones are shared with other bridges.</summary>
-internal static class FilterPipeline
+internal static class FilterLayout
 {
     public const int FirstZone = Entities.NodeNetworks.LastZone + 1, LastZone = ushort.MaxValue;
 
