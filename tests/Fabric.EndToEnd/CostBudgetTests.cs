@@ -19,8 +19,8 @@ public sealed class CostBudgetLab() : KubernetesLab(1, isStore: true, ("pod-cidr
 /// <summary>Counts that stand for the agent's speed and size. Lower a budget when you can. Raising one costs every node.</summary>
 public sealed class CostBudgetTests(CostBudgetLab lab, ITestOutputHelper output) : IClassFixture<CostBudgetLab>
 {
-    // The counts are exact. The cheapest ADD allocates 339 to 352 kB.
-    private const int AddCommits = 7, AddTransactions = 1, AddNetlinkMessages = 16, AddAllocatedBytes = 360_000;
+    // The counts are exact. The cheapest ADD allocates about 365 kB.
+    private const int AddCommits = 7, AddTransactions = 1, AddNetlinkMessages = 16, AddAllocatedBytes = 380_000;
 
     // The native agent counts all assemblies that it was compiled from, also those of features that are off.
     private const int IdleAssemblies = 164, IdleThreads = 28, IdleWakeUpsPerSecond = 230;

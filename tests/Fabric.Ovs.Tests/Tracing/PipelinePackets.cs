@@ -49,6 +49,9 @@ internal sealed class PipelinePackets(int seed)
     {
         if (One(12)) four = Of(Four);
         if (One(12)) six = Of(Six);
+        // Few random packets would match all clauses of the example's one rule.
+        if (One(10))
+            return One(2) ? $"tcp,nw_src={four},nw_dst=10.244.1.20,tp_dst=5432" : $"tcp6,ipv6_src={six},ipv6_dst=fd00:10:244:1::14,tp_dst=5432";
         return _random.Next(10) switch
         {
             0 => $"arp,arp_op={_random.Next(1, 3)},arp_spa={(One(5) ? "0.0.0.0" : four)},arp_tpa={Of(Four)},arp_sha={mac}",

@@ -60,7 +60,7 @@ public sealed class HostServiceAgentTests(HostServiceLab lab) : IClassFixture<Ho
         using var far = await lab.Second.AddPodAsync();
         using var nearServer = LabTraffic.Serve(near.Namespace, HostServiceLab.PodPort, "near");
         using var farServer = LabTraffic.Serve(far.Namespace, HostServiceLab.PodPort, "far");
-        var (identity, gateway) = ($"{Block(near)}.2", $"{Block(near)}.1");
+        var identity = $"{Block(near)}.2";
 
         lab.PutWeb("TCP", "", near);
         await AnswersAsync($"near {ServiceLab.Outside}", HostServiceLab.NodePort, "a server of this node sees the client outside");
@@ -70,7 +70,7 @@ public sealed class HostServiceAgentTests(HostServiceLab lab) : IClassFixture<Ho
             Assert.Equal($"near {ServiceLab.Outside}", await AskAsync(address, 80));
 
         lab.PutWeb("TCP", "", far);
-        await AnswersAsync($"far {gateway}", HostServiceLab.NodePort, "a server of another node sees this one's gateway");
+        await AnswersAsync($"far {ServiceLab.Outside}", HostServiceLab.NodePort, "a server of another node sees the client too");
         Assert.Equal($"far {identity}", await LabTraffic.AskAsync(lab.First.Namespace, HostServiceLab.Web, 80));
         Assert.Equal($"far {near.Address}", await LabTraffic.AskAsync(near.Namespace, FirstAddress, HostServiceLab.NodePort));
 

@@ -17,9 +17,9 @@ public sealed class ProxyUpgradeLab : KubeProxyLab
 }
 
 /// <summary>An upgrade beside the real kube-proxy, under policies for both ends.</summary>
+[Collection(EarlierAgentLab.Collection)]
 [Trait("Feature", "services")]
 [Trait("Tier", "all")]
-[Collection(EarlierAgentLab.Collection)]
 public sealed class ProxyUpgradeTests(ProxyUpgradeLab lab) : IClassFixture<ProxyUpgradeLab>
 {
     private const int PodPort = 8080, NodePort = 30080;

@@ -33,7 +33,9 @@ public sealed class RelayTrafficTests(PipelineLab lab) : IClassFixture<PipelineL
         using var datagrams = LabTraffic.ServeDatagrams(lab.Pod2A.Namespace, v6 ? IPAddress.IPv6Any : IPAddress.Any, ServerPort, "2A");
         Assert.Equal(expected, await LabTraffic.AskAsync(lab.Outside, entry, NodePort));
         Assert.Equal(expected, await LabTraffic.AskDatagramAsync(lab.Outside, entry, NodePort));
-        Assert.Equal(expected, await LabTraffic.AskDatagramAsync(lab.Outside, entry, NodePort, bytes: 4000));
+        // Over IPv6, the first one discovers the tunnel's MTU.
+        await LabWait.UntilAsync(
+            async () => await LabTraffic.AskDatagramAsync(lab.Outside, entry, NodePort, bytes: 4000) == expected, "fragments are answered");
     }
 
     [SkippableTheory]
