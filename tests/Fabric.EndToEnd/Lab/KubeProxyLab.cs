@@ -13,6 +13,7 @@ public class KubeProxyLab() : OutsideServerLab("vxlan", "10.96.0.0/12,fd00:10:96
     internal AgentProcess StartProxy(EndToEndNode node, string mode)
     {
         node.Namespace.Ip("route", "replace", "default", "via", ServiceLab.Outside);
+        node.Namespace.Ip("route", "replace", "default", "via", ServiceLab.OutsideV6);
         return StartProxy(Server, node, mode);
     }
 

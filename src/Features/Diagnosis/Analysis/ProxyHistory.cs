@@ -1,3 +1,6 @@
+using System.Collections.Immutable;
+using Fabric.Entities;
+using Fabric.History;
 using Fabric.Messages;
 using Fabric.Services;
 
@@ -11,6 +14,7 @@ internal sealed record ProxySettings(ServiceScope? LegacyScope, string? Zone);
 internal sealed class ProxyHistory(EvidenceSource source)
 {
     private readonly Dictionary<NodeName, List<(Period, ProxySettings)>> _read = [];
+    private readonly Dictionary<NodeName, ImmutableArray<IpAddress>> _addresses = [];
 
     /// <returns>Periods that cover all time. A node whose journal can't be read is taken to be like the local node, and in no zone.</returns>
     public async Task<List<(Period Period, ProxySettings Settings)>> OfAsync(NodeName node)
@@ -36,6 +40,17 @@ internal sealed class ProxyHistory(EvidenceSource source)
                 log.Set(node, at, hostPorts);
         }
         return [.. log.All];
+    }
+
+    /// <summary>The node's own addresses at the end of its journal; none if that can't be read.</summary>
+    public async Task<ImmutableArray<IpAddress>> AddressesOfAsync(NodeName node)
+    {
+        if (_addresses.TryGetValue(node, out var known))
+            return known;
+        if (!(await source.GetJournalsAsync([node])).TryGetValue(node, out var journal))
+            return [];
+        await using var history = await NodeHistory.OpenAsync(journal, source.Cancellation);
+        return _addresses[node] = LocalNodeAddresses.Of((await history.StateAtAsync(at: null, source.Cancellation)).State.Bridge.Configured);
     }
 
     private Task<JournalExcerpt> ExcerptOfAsync(string journal) =>

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Fabric.FlowRecords;
 using Fabric.History;
 using Fabric.Messages;
+using Fabric.Policy;
 using Fabric.Services;
 
 namespace Fabric.Diagnosis;
@@ -52,6 +53,8 @@ internal sealed class ServiceRoutePlanner(EvidenceSource source, ConnectionQuery
         var clusterIps = timeline.Versions.SelectMany(version => version.Service.Addresses)
             .Where(frontend => frontend.Kind == ServiceAddressKind.Cluster && frontend.Address.IsV6 == from.IsV6)
             .Select(frontend => frontend.Address).Distinct().ToImmutableArray();
+        if (clusterIps is [.., var clusterIp] && (named ?? clusterIp) == clusterIp && await IsLocalAsync(client, clusterIp, attempts))
+            return PlanToOwnNode(client, from, clusterIp, protocol, port);
         var route = new ClientRoute(client, from, protocol, port)
         {
             Service = timeline, Frontends = named is { } requested ? [requested] : clusterIps, EntryNode = entry ?? client.Node,
@@ -65,6 +68,25 @@ internal sealed class ServiceRoutePlanner(EvidenceSource source, ConnectionQuery
             AddEndpoints(route, version.Service, version.Period.Intersect(client.Period), translations, recorded);
         var absent = Period.Since(versions[0].Period.From).Intersect(client.Period).Except(versions.Select(version => version.Period));
         route.Findings.AddRange(absent.Select(gap => _findings.ServiceMissing(gap, named)));
+        return route;
+    }
+
+    /// <summary>Whether the client's node itself has the ClusterIP, as for NodeLocal DNSCache. No proxy translates it then.</summary>
+    private async Task<bool> IsLocalAsync(ConnectionEnd client, IpAddress clusterIp, List<Attempt> attempts)
+    {
+        if (client is not { Pod: not null, Node: { } node })
+            return false;
+        var last = attempts.FindLast(attempt => attempt.Node == node && attempt.Flow.RequestedAddress == clusterIp);
+        if (last is null)
+            return (await _proxies.AddressesOfAsync(node)).Contains(clusterIp);
+        return last.Flow.Target.Kind == TrafficEndKind.Node && last.Flow.Target.Address == clusterIp;
+    }
+
+    private ClientRoute PlanToOwnNode(ConnectionEnd client, IpAddress from, IpAddress address, PacketProtocol protocol, ushort port)
+    {
+        var packet = PacketQuery.Between(from, address, protocol, port == 0 ? null : port) with { IsEstablished = connection.IsEstablished };
+        var route = new ClientRoute(client, from, protocol, port);
+        route.Legs.Add(new Leg(new ConnectionEnd(client.Node, null, [address], Period.Always), client.Period, packet));
         return route;
     }
 

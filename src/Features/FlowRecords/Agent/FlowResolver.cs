@@ -116,10 +116,12 @@ internal sealed class FlowResolver(NodeName node, ImmutableArray<Cidr> notMasque
             return flow with { Lookup = lookup };
         if (!ShouldRecord(key, sum, flow))
             return null;
+        // A ClusterIP that the node itself has, as for NodeLocal DNSCache, leads to the node and not to the Service.
+        var isClusterIp = isDefault && !IsHost(flow.Target) && bridge.ServiceCidrs?.Any(cidr => cidr.Contains(key.Target)) == true;
         flow = flow with
         {
             Service = key.OriginalTarget is var (address, port) ? _frontends.Find(address, key.Protocol, port)
-                : isDefault && bridge.ServiceCidrs?.Any(cidr => cidr.Contains(key.Target)) == true ? _frontends.Find(key.Target, key.Protocol, key.Port)
+                : isClusterIp ? _frontends.Find(key.Target, key.Protocol, key.Port)
                 : _frontends.Find(key.Frontend),
             TranslatedSource = key.TranslatedSource ?? MasqueradeOf(key, flow, bridge),
             IsRelayed = (key.Mark & s_relayed) != 0,

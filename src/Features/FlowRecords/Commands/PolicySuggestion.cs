@@ -72,7 +72,8 @@ internal sealed record PolicySuggestion(ImmutableArray<JsonObject> Policies, Imm
         var ingress = new PodFlow(flow.Target, flow.Source, PolicyDirection.Ingress, flow);
         var seen = translation.SeenSourceOf(flow);
         yield return seen is null ? ingress with { IsClientUnknown = true } : ingress;
-        if (seen is { } address && address != flow.Source.Address)
+        // The rule for a node covers the addresses that it has in its pod CIDR too.
+        if (seen is { } address && address != flow.Source.Address && flow.Source.Kind != TrafficEndKind.Node)
             yield return ingress with { Peer = new TrafficEnd(address, TrafficEndKind.External) };
     }
 

@@ -132,7 +132,10 @@ public static class TrafficMerge
         var last = sources.MaxBy(s => s.Last)!;
         var client = sources.All(s => s.Flow.Source == last.Flow.Source) || last.Flow.TranslatedSource is not { } node
             ? last.Flow.Source : new TrafficEnd(node, TrafficEndKind.Node, last.Node);
-        var service = sources.All(s => s.Flow.Service == last.Flow.Service) ? last.Flow.Service : null;
+        // The clients may have dialled several addresses of one Service.
+        var service = sources.All(s => s.Flow.Service == last.Flow.Service) ? last.Flow.Service
+            : last.Flow.Service is { Name: { } name } named && sources.All(s => s.Flow.Service?.Name == name) ? named with { Address = null }
+            : null;
         return last with { Flow = last.Flow with { Source = client, Service = service } };
     }
 

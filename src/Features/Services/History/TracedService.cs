@@ -49,6 +49,9 @@ public sealed record TracedService(ServiceFrontend Frontend, IpAddress Address, 
             return null;
         var address = atNodePort is not null ? new ServiceAddress(query.Target.Address!.Value, ServiceAddressKind.External)
             : frontend.Addresses.First(a => query.Target.Pod is not null || a.Address == query.Target.Address);
+        // The bridge leaves a ClusterIP alone if the node itself has it, as with NodeLocal DNSCache.
+        if (address.Kind == ServiceAddressKind.Cluster && query.Target.Pod is null && LocalNodeAddresses.Of(node.Bridge).Contains(address.Address))
+            return null;
         var peer = atNodePort is null ? null : dialledNode!.Peer;
         var dialled = atNodePort is not null ? DialledAddress.NodePort
             : address.Kind == ServiceAddressKind.Cluster ? DialledAddress.ClusterIp : DialledAddress.ExternalAddress;

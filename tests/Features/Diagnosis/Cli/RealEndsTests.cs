@@ -93,6 +93,21 @@ public sealed class RealEndsTests : WorkloadIncidentTestBase
         Assert.Contains("port: 5432", (await AskAsync("deploy/web", $"{NodeB.Vtep}:8126")).Stdout, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task A_ClusterIP_that_the_clients_node_has_does_not_lead_to_the_Services_endpoints()
+    {
+        await UpgradeAsync();
+        await RecordServiceAsync(DbService, Ready(Flow.Target));
+        await LockAsync();
+        PassMinutes(1);
+        Assert.StartsWith("fails, policy", await DiagnoseAsync("deploy/web", "svc/db"), StringComparison.Ordinal);
+
+        var ownNode = new TrafficEnd(DbService.Addresses[0].Address, TrafficEndKind.Node, NodeA.Name);
+        Record(TrafficOutcome.Established, 1, new TrafficFlow(Flow.Source, ownNode, PortRange.Tcp, 80));
+
+        Assert.DoesNotContain("policy", await DiagnoseAsync("deploy/web", "svc/db"), StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData(TrafficPolicy.Cluster, true, "NetworkPolicy shop/lock")]
     [InlineData(TrafficPolicy.Local, true, "NetworkPolicy shop/lock")]

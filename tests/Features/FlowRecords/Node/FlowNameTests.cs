@@ -77,6 +77,21 @@ public sealed class FlowNameTests
     }
 
     [Fact]
+    public void A_ClusterIP_that_the_node_has_is_recorded_as_the_node()
+    {
+        var local = Service.Address!.Value;
+        var bridge = PolicyStates.BridgeOf(PipelineExample.Network) with { ServiceCidrs = [Cidr.Parse("10.96.0.0/12")], NodeAddresses = [local] };
+        var state = PolicyStates.Of(bridge);
+        var pods = ImmutableDictionary<(NetworkName?, IpAddress), TrafficEnd>.Empty.Add((null, Web.Address), Web with { Node = state.Agent!.Node });
+        var key = new ConnectionKey((ushort)bridge.ConntrackZone, PortRange.Udp, Web.Address, local, 53);
+
+        var flow = Assert.Single(new FlowResolver(state.Agent.Node, []).Resolve(
+            new Dictionary<ConnectionKey, ConnectionSum> { [key] = new(Noon, Noon, new(1)) }, new NodeSnapshot(state, pods, AuditedPolicies.None))).Flow;
+
+        Assert.Equal((TrafficEndKind.Node, true, null), (flow.Target.Kind, flow.HasEndpoint, flow.Service));
+    }
+
+    [Fact]
     public void A_ClusterIP_is_no_external_target_and_no_policy_is_said_to_deny_it()
     {
         var isolated = new PodPolicies("shop", "web-1", null, AwaitsPolicies: false, IsIngressIsolated: false, IsEgressIsolated: true, []);
