@@ -81,11 +81,11 @@ public sealed class FlowNameTests
     {
         var local = Service.Address!.Value;
         var bridge = PolicyStates.BridgeOf(PipelineExample.Network) with { ServiceCidrs = [Cidr.Parse("10.96.0.0/12")], NodeAddresses = [local] };
-        var state = PolicyStates.Of(bridge);
-        var pods = ImmutableDictionary<(NetworkName?, IpAddress), TrafficEnd>.Empty.Add((null, Web.Address), Web with { Node = state.Agent!.Node });
+        var state = PolicyStates.Of(bridge) with { Agent = new NodeEvent.AgentStarted(A, "uid", 1, "0.1.0", "boot", NewBoot: false) };
+        var pods = ImmutableDictionary<(NetworkName?, IpAddress), TrafficEnd>.Empty.Add((null, Web.Address), Web);
         var key = new ConnectionKey((ushort)bridge.ConntrackZone, PortRange.Udp, Web.Address, local, 53);
 
-        var flow = Assert.Single(new FlowResolver(state.Agent.Node, []).Resolve(
+        var flow = Assert.Single(new FlowResolver(A, []).Resolve(
             new Dictionary<ConnectionKey, ConnectionSum> { [key] = new(Noon, Noon, new(1)) }, new NodeSnapshot(state, pods, AuditedPolicies.None))).Flow;
 
         Assert.Equal((TrafficEndKind.Node, true, null), (flow.Target.Kind, flow.HasEndpoint, flow.Service));
