@@ -39,7 +39,7 @@ public sealed class InClusterDomainTests(DomainLab lab)
         lab.Answer(41, ttl: 300);
         Assert.True(await pod.ReachesAsync(await pod.ResolveAsync(Scripted(v6: false), Name, v6: false)));
         await UntilAsync(async () => (await pod.FabricAsync("why", pod.Name, targets[2], "--port", $"{Port}"))
-            .Contains("a domain name allows no pod or node of the cluster", StringComparison.Ordinal), "why names the reason");
+            .Contains("A domain name allows no pod or node of the cluster", StringComparison.Ordinal), "why names the reason");
 
         Task<string?> AskAsync(string target) => LabTraffic.AskAsync(pod.Namespace, target, Port, within: DomainPod.Briefly);
     });
