@@ -41,10 +41,12 @@ internal sealed record TracedService(bool IsInternalLocal, bool IsExternalLocal,
     /// <returns>The answers, as <c>NAME ADDRESS</c> with the address that the server sees; none: nobody serves.</returns>
     public IReadOnlySet<string> AnswersTo(AskingEnd client, EndToEndNode asked, AskedAddress by)
     {
-        // What comes from another node has that node's address, and is like everything that comes from outside.
+        // The external traffic policy applies to a client of another node too.
         var isOutside = client.Node != asked;
         var isLocal = by == AskedAddress.Cluster ? IsInternalLocal : isOutside && IsExternalLocal;
-        return Serving(isLocal ? asked : null).Select(e => $"{e.Name} {SeenBy(e, client, asked, by)}").ToHashSet(StringComparer.Ordinal);
+        // A pod's own node chooses for it, and knows another node's terminating endpoints only while none is ready.
+        var serving = isLocal && isOutside && IsPod(client) ? Serving(null).FindAll(e => e.Node == asked) : Serving(isLocal ? asked : null);
+        return serving.Select(e => $"{e.Name} {SeenBy(e, client, asked, by)}").ToHashSet(StringComparer.Ordinal);
     }
 
     public override string ToString() => $"a Service with internalTrafficPolicy {(IsInternalLocal ? "Local" : "Cluster")}, externalTrafficPolicy "
@@ -60,18 +62,20 @@ internal sealed record TracedService(bool IsInternalLocal, bool IsExternalLocal,
 
     private string SeenBy(ServingEnd end, AskingEnd client, EndToEndNode asked, AskedAddress by)
     {
+        if (IsPod(client))
+            return end.IsPod || end.Node == client.Node ? client.Address! : client.Node!.Lab.Address.ToString();
         var (isOutside, isHere) = (client.Node != asked, end.Node == asked);
         var nodeOfClient = client.Node?.Lab.Address.ToString();
         if (!end.IsPod && !isHere)
             return asked.Lab.Address.ToString();
-        if (!isOutside && client.Address is { } pod)
-            return pod;
         if (end.IsPod)
-            return !isOutside ? Gateway(asked, 2) : isHere ? nodeOfClient ?? client.Address! : Gateway(asked, 1);
+            return isOutside ? nodeOfClient ?? client.Address! : HostIdentityOf(asked);
         var keepsAddresses = isOutside && IsExternalLocal && !Serving(asked).Exists(e => e.IsPod)
             && (by == AskedAddress.Other || (by == AskedAddress.Balancer && !HasRanges));
         return keepsAddresses ? nodeOfClient ?? client.Address! : Host;
     }
 
-    private static string Gateway(EndToEndNode node, int host) => KubernetesLab.PodCidrOf(node).Replace("0/24", $"{host}", StringComparison.Ordinal);
+    private static bool IsPod(AskingEnd client) => client is { Node: not null, Address: not null };
+
+    private static string HostIdentityOf(EndToEndNode node) => KubernetesLab.PodCidrOf(node).Replace("0/24", "2", StringComparison.Ordinal);
 }
