@@ -64,7 +64,7 @@ public sealed partial class KernelLab : EndToEndLab
         var pod = await AddPodAsync(Second, "kube-proxy-client");
         _made.Push(pod.Namespace);
         Second.Namespace.Run("sh", "-ec", $"""
-            ip link add bypass up type veth peer name eth1 netns {pod.Namespace.Name}
+            ip link add bypass up mtu 1400 type veth peer name eth1 mtu 1400 netns {pod.Namespace.Name}
             ip address add 169.254.7.1/32 dev bypass
             ip address add fe80::1/64 dev bypass nodad
             """);
@@ -76,7 +76,20 @@ public sealed partial class KernelLab : EndToEndLab
             ip -4 rule add table 7
             ip -6 rule add table 7
             """);
-        Second.Namespace.Run("sh", "-ec", $"ip route add {pod.Address} dev bypass; ip route add {pod.AddressV6} via fe80::2 dev bypass");
+        // Replies return by a mark, because the agent takes a route to one of its pods for another plugin's.
+        Second.Namespace.Run("sh", "-ec", $$"""
+            ip route add default dev bypass table 7
+            ip route add default via fe80::2 dev bypass table 7
+            ip -4 rule add fwmark 7 table 7
+            ip -6 rule add fwmark 7 table 7
+            nft -f - <<END
+            table inet bypass {
+                chain in { type filter hook prerouting priority mangle; iif bypass ct mark set 7; ct mark 7 ct direction reply meta mark set 7; }
+                chain own { type route hook output priority mangle; ct mark 7 ct direction reply meta mark set 7; }
+                chain out { type nat hook postrouting priority srcnat + 1; ct mark 7 oifname != "{{EndToEndNode.Gateway}}" masquerade; }
+            }
+            END
+            """);
         return _kubeProxyClient = pod;
     }
 

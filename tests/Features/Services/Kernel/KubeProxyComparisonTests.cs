@@ -69,6 +69,8 @@ public sealed class KubeProxyComparisonTests(KernelLab lab)
         // The answer of a server on the node's own network has to pass the bridge, if the request did.
         { Client: not "pod" } when row.Endpoints.StartsWith("local-host", StringComparison.Ordinal) && (row.Policy == "Cluster" || probe.Client == "node")
             => result.Replace("local sees client", "local sees bridge", StringComparison.Ordinal),
+        // A pod keeps its address.
+        { Client: "pod" } => result.Replace("sees gateway", "sees client", StringComparison.Ordinal),
         _ => result,
     };
 
