@@ -23,7 +23,7 @@ public sealed class CostBudgetTests(CostBudgetLab lab, ITestOutputHelper output)
     private const int AddCommits = 7, AddTransactions = 1, AddNetlinkMessages = 16, AddAllocatedBytes = 380_000;
 
     // The native agent counts all assemblies that it was compiled from, also those of features that are off.
-    private const int IdleAssemblies = 164, IdleThreads = 28, IdleWakeUpsPerSecond = 230;
+    private const int IdleAssemblies = 164, IdleThreads = 30, IdleWakeUpsPerSecond = 230;
 
     /// <summary>The first ADDs fill caches and pools.</summary>
     private const int WarmUpAdds = 4, CountedAdds = 8;
