@@ -23,7 +23,7 @@ public sealed class LocalServiceTests(DualStackServicePoolLab lab) : IClassFixtu
             """);
         // The lab's underlay has no IPv6 address.
         const string NodeV6 = "fd00:77::1";
-        lab.First.Lab.Namespace.Ip("address", "replace", $"{NodeV6}/128", "dev", LabNode.UnderlayNic, "nodad");
+        lab.First.Lab.Namespace.Ip("address", "replace", $"{NodeV6}/128", "dev", "lo");
         foreach (var (isV6, node, family) in new[] { (false, $"{lab.First.Lab.Address}", "IPv4"), (true, NodeV6, "IPv6") })
         {
             lab.Server.Apply($$"""
