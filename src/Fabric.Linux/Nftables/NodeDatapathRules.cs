@@ -12,6 +12,9 @@ internal sealed class NodeDatapathRules : INodeRules
 {
     private const char Open = '{', Close = '}';
 
+    /// <summary>Clears DF in other nodes' datagrams. The ICMP error for one that is too large for the gateway would lower the tunnel's path MTU too.</summary>
+    private const string AllowFragmenting = "meta l4proto udp ip saddr @vteps4 ip frag-off 0x4000 ip frag-off set 0";
+
     private static readonly (string Keyword, char Suffix)[] s_families = [("ip", '4'), ("ip6", '6')];
 
     public void WriteChains(StringBuilder text, NodeRulesetSpec spec)
@@ -22,7 +25,8 @@ internal sealed class NodeDatapathRules : INodeRules
         // Each inner connection has its own outer source port, so tracked tunnel packets would take two more entries for it.
         string[] tunnelPackets =
             [.. s_families.Select(f => $"{NodeRuleset.TunnelMatch(spec)} {f.Keyword} saddr @vteps{f.Suffix} {f.Keyword} daddr @vteps{f.Suffix}")];
-        WriteChain(text, "overlay_prerouting", "prerouting priority raw", tunnelPackets.Select(rule => $"{rule} iifname != {gateway} notrack accept"));
+        WriteChain(text, "overlay_prerouting", "prerouting priority raw",
+            tunnelPackets.Select(rule => $"{rule} iifname != {gateway} notrack accept").Append(AllowFragmenting));
         WriteChain(text, "overlay_output", "output priority raw", tunnelPackets.Select(rule => $"{rule} notrack accept"));
         // Drop SNATed packets with the overlay's source port: the reply would be untracked, and enter the tunnel as if a peer had sent it.
         WriteChain(text, "overlay_postrouting", "postrouting priority srcnat + 10", spec.OverlayUdpPort is { } port

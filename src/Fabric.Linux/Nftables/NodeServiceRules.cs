@@ -42,9 +42,18 @@ internal sealed class NodeServiceRules : INodeRules
     }
 
     public IEnumerable<string> RulesOf(NodeChain chain, NodeRulesetSpec spec) =>
-        from source in chain == NodeChain.Postrouting ? spec.Services?.Masqueraded ?? [] : []
-        let keyword = source.AddressFamily == AddressFamily.InterNetwork ? "ip" : "ip6"
-        select $"oifname != \"{spec.GatewayDevice}\" {keyword} saddr {source} masquerade";
+        from source in spec.Services?.Masqueraded ?? []
+        from rule in MasqueradeRules(chain, spec, $"{(source.AddressFamily == AddressFamily.InterNetwork ? "ip" : "ip6")} saddr {source}")
+        select rule;
+
+    private static string[] MasqueradeRules(NodeChain chain, NodeRulesetSpec spec, string source) => chain switch
+    {
+        NodeChain.Postrouting => [$"oifname != \"{spec.GatewayDevice}\" {source} masquerade"],
+        // Neither end is a pod, so both may announce the underlay's MSS. The ICMP error for a full segment would lower another node's path MTU
+        // for this one, and so for their tunnel.
+        NodeChain.Forward => [$"tcp flags & syn == syn ct original {source} tcp option maxseg size set rt mtu"],
+        _ => [],
+    };
 
     /// <summary>Writes the DNAT maps for the mappings, and the chain that applies them.</summary>
     private static void WriteLookup(StringBuilder text, string prefix, IReadOnlyList<NodePortMapping> all, IReadOnlyList<IPNetwork> nodePortNetworks)
