@@ -128,8 +128,9 @@ internal sealed class Scene(IncidentLab lab, int near, bool isV6) : IAsyncDispos
 
     public async Task AddPodAsync(string name, string app, EndToEndNode node, bool hasHostPort = false, bool isServer = true)
     {
+        var ports = hasHostPort ? $"{{hostPort: {HostPort}, containerPort: {TargetPort}}}" : "";
         Put("v1", "Pod", $"{name}, labels: {{app: {app}}}",
-            $$"""spec: {nodeName: {{node.Lab.Name}}, terminationGracePeriodSeconds: 0, containers: [{name: main, image: none}]}""");
+            $$"""spec: {nodeName: {{node.Lab.Name}}, terminationGracePeriodSeconds: 0, containers: [{name: main, image: none, ports: [{{ports}}]}]}""");
         var mappings = $$"""{"runtimeConfig": {"portMappings": [{"hostPort": {{HostPort}}, "containerPort": {{TargetPort}} }]} }""";
         var pod = _pods[name] = node.NewPod(ipv6: true, hasHostPort ? mappings : "{}");
         pod.CniArgs = $"K8S_POD_NAMESPACE={Ns};K8S_POD_NAME={name};K8S_POD_UID={(await lab.Api.GetAsync(PodObject.Resource, Ns, name, default)).Metadata.Uid}";

@@ -56,9 +56,8 @@ public sealed class DualStackAddressTests(DualStackAddressLab lab) : IClassFixtu
             (await FabricTool.RunAsync(holder, "node", "drain", drained.Lab.Name)).MustEndWith(0);
             foreach (var (address, client) in new[] { (Address4, ServiceLab.Outside), (Address6, ServiceLab.OutsideV6) })
             {
-                // The server sees the client itself only by way of its own node.
-                await LabWait.UntilAsync(async () => await LabTraffic.AskAsync(lab.Underlay.Namespace, address, 80, client) is { } answer
-                    && answer.StartsWith("shop ", StringComparison.Ordinal) && (answer == $"shop {client}") == (holder == pod.Node),
+                await LabWait.UntilAsync(async () => !drained.Namespace.Ip("address").Contains($" {address}/", StringComparison.Ordinal)
+                    && await LabTraffic.AskAsync(lab.Underlay.Namespace, address, 80, client) == $"shop {client}",
                     $"{holder.Lab.Name} announces {address}", VirtualIpTests.Long);
             }
             (await FabricTool.RunAsync(holder, "node", "undrain", drained.Lab.Name)).MustEndWith(0);
