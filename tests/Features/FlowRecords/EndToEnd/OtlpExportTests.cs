@@ -1,7 +1,10 @@
+using System.Collections.Concurrent;
 using System.Net;
-using System.Net.Sockets;
 using System.Text;
 using Fabric.Lab;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Http;
 
 namespace Fabric.EndToEnd;
 
@@ -18,21 +21,25 @@ public sealed class OtlpExportTests(OtlpExportTests.Lab lab) : IClassFixture<Otl
     [Trait("Shard", "native")]
     public Task A_connection_reaches_the_collector() => lab.TestAsync(async () =>
     {
-        using var collector = new TcpListener(IPAddress.Loopback, 0);
-        collector.Start();
-        await using var relay = new LabRelay(lab.First.Namespace, IPAddress.Loopback, CollectorPort, ((IPEndPoint)collector.LocalEndpoint).Port);
+        var batches = new ConcurrentQueue<string>();
+        var builder = WebApplication.CreateEmptyBuilder(new());
+        builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, 0));
+        await using var collector = builder.Build();
+        collector.Run(async (HttpContext context) =>
+        {
+            using var body = new StreamReader(context.Request.Body, Encoding.Latin1);
+            batches.Enqueue($"{context.Request.Method} {context.Request.Path} {await body.ReadToEndAsync()}");
+        });
+        await collector.StartAsync();
+        await using var relay = new LabRelay(lab.First.Namespace, IPAddress.Loopback, CollectorPort, new Uri(collector.Urls.Single()).Port);
         using var client = await lab.First.AddPodAsync();
         using var server = await lab.First.AddPodAsync();
         using var serving = LabTraffic.Serve(server.Namespace, Port, "web");
 
         Assert.NotNull(await LabTraffic.AskAsync(client.Namespace, server.Address, Port));
 
-        using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(3));
-        using var connection = await collector.AcceptSocketAsync(deadline.Token);
-        var (request, buffer) = ("", new byte[4096]);
-        while (!request.Contains($"tcp/{Port}", StringComparison.Ordinal) && await connection.ReceiveAsync(buffer, deadline.Token) is > 0 and var length)
-            request += Encoding.Latin1.GetString(buffer, 0, length);
-        Assert.StartsWith("POST /v1/logs ", request, StringComparison.Ordinal);
-        Assert.Contains($"tcp/{Port}", request, StringComparison.Ordinal);
+        await LabWait.UntilAsync(() => Task.FromResult(batches.Any(batch => batch.Contains($"tcp/{Port}", StringComparison.Ordinal))),
+            "the collector has the connection", TimeSpan.FromMinutes(3));
+        Assert.All(batches, batch => Assert.StartsWith("POST /v1/logs ", batch, StringComparison.Ordinal));
     });
 }
