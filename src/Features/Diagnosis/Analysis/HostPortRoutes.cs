@@ -9,11 +9,14 @@ namespace Fabric.Diagnosis;
 internal sealed class HostPortRoutes(NodeName node, List<(Period Period, PodHostPort Mapping)> mappings)
 {
     /// <param name="attempts">The clients' attempts. A team (a namespace-scoped user) may learn only of the pods that these have reached.</param>
+    /// <param name="firstNodes">The nodes that record the clients' attempts.</param>
     /// <returns>Null unless the target is a node.</returns>
-    public static async Task<HostPortRoutes?> FindAsync(EvidenceSource source, ResolvedEndpoint target, List<Attempt> attempts)
+    public static async Task<HostPortRoutes?> FindAsync(EvidenceSource source, ResolvedEndpoint target, List<Attempt> attempts, IEnumerable<NodeName> firstNodes)
     {
         if (target is not { Service: null, Instances: [.., { Pod: null, Addresses: [var address, ..] } end] })
             return null;
+        if (!end.IsHost && source.OwnerOf(address) is null)
+            await source.ReadPeerAddressesAsync(firstNodes.Take(1));
         var owner = end.IsHost ? end.Node : source.OwnerOf(address) is { } known && known.HasAddress(address) ? known.Name : null;
         if (owner is not { } node)
             return null;

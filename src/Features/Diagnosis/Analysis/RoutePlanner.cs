@@ -34,7 +34,7 @@ internal sealed class RoutePlanner(EvidenceSource source, int maxLegs)
         var clientAddresses = byNode.SelectMany(node => node.SelectMany(client => client.Addresses), (node, address) => (node.Key, address)).ToHashSet();
         var attempts = Attempt.Extract(records, source.Range).Where(attempt => clientAddresses.Contains((attempt.Node, attempt.Flow.Source.Address))).ToList();
         var addresses = AddressesOf(target).ToHashSet();
-        var hostPorts = await HostPortRoutes.FindAsync(source, target, attempts);
+        var hostPorts = await HostPortRoutes.FindAsync(source, target, attempts, byNode.Select(node => node.Key));
         // Records with a Lookup count DNS errors, not connections.
         var relevant = attempts.FindAll(a => a.Flow.Lookup is null && (addresses.Contains(a.Flow.RequestedAddress)
             || addresses.Contains(a.Flow.Target.Address) || hostPorts?.MayHaveUsed(a, connection.Port) == true));

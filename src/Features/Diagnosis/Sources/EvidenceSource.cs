@@ -131,7 +131,21 @@ internal abstract class EvidenceSource(ImmutableArray<KnownNode> nodes, Evidence
     public async Task ReadAllAddressesAsync()
     {
         var responses = await QueryAsync(nodes.Select(node => node.Name), EvidenceRoutes.Addresses, _ => range);
-        nodes = [.. nodes.Select(node => node with { Addresses = [.. node.Addresses.Union(responses.GetValueOrDefault(node.Name)?.Addresses ?? [])] })];
+        AddAddresses(node => responses.GetValueOrDefault(node)?.Addresses ?? []);
+    }
+
+    /// <summary>As <see cref="ReadAllAddressesAsync"/>, but from what these nodes' journals know of their peers, so that no other node is asked.</summary>
+    public async Task ReadPeerAddressesAsync(IEnumerable<NodeName> nodeNames)
+    {
+        foreach (var (node, journal) in await GetJournalsAsync(nodeNames))
+        {
+            var known = await TryAsync(node, async () =>
+            {
+                await using var history = await NodeHistory.OpenAsync(journal, Cancellation);
+                return (await KnownNode.ReadAsync(node, history, Cancellation)).ToLookup(peer => peer.Name);
+            });
+            AddAddresses(name => known?[name].SelectMany(peer => peer.Addresses) ?? []);
+        }
     }
 
     /// <returns>Null if the node does not answer.</returns>
@@ -188,6 +202,9 @@ internal abstract class EvidenceSource(ImmutableArray<KnownNode> nodes, Evidence
     }
 
     protected abstract Task<string> FindJournalAsync(NodeName node);
+
+    private void AddAddresses(Func<NodeName, IEnumerable<IpAddress>> addressesOf) =>
+        nodes = [.. nodes.Select(node => node with { Addresses = [.. node.Addresses.Union(addressesOf(node.Name))] })];
 
     /// <param name="isMember">Whether the node is still in the cluster. Its pods may then still run, so its later evidence counts as missing.</param>
     protected void SetEvidenceEnd(NodeName node, DateTimeOffset end, bool isMember)

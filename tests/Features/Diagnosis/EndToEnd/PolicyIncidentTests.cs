@@ -146,7 +146,7 @@ public sealed class PolicyIncidentTests(IncidentLab lab, ITestOutputHelper outpu
         scene.Call(hostPort.Address, hostPort.Port);
         await why.WorksAsync();
         scene.PutPolicy("lock", "collector");
-        await why.FailsAsync("fails", "policy", $"NetworkPolicy {scene.Ns}/lock", "app: \"web\"");
+        await why.FailsAsync("fails", "policy", $"NetworkPolicy {scene.Ns}/lock", "\"app\": \"web\"");
         why.PasteRemedy();
     });
 
