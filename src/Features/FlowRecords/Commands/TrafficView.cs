@@ -7,7 +7,7 @@ internal static class TrafficView
 {
     public static void Write(IEnumerable<TrafficRecord> records, bool isVerbose, DateTimeOffset now, TextOutput output)
     {
-        string[] extraColumns = isVerbose ? ["FIRST", "FROM", "TO", OutboundSourceName.Column, "NETWORK", "PACKETS", "TCP", "NODE", "EVENT"] : [];
+        string[] extraColumns = isVerbose ? ["FIRST", "FROM", "VIA", "TO", OutboundSourceName.Column, "NETWORK", "PACKETS", "TCP", "NODE", "EVENT"] : [];
         // The reason comes last: a terminal may cut it.
         var table = new Table(["LAST", "SOURCE", "TARGET", "SERVICE", "PORT", "CONNECTIONS", "BYTES", .. extraColumns, "VERDICT", "BECAUSE"]);
         foreach (var r in records)
@@ -15,8 +15,9 @@ internal static class TrafficView
             var f = r.Flow;
             string?[] details = !isVerbose ? [] :
             [
-                Humanize.Time(r.First, now), $"{f.Source.Address}", $"{f.Target.Address}", f.OutboundSource?.ToString(), f.Network?.Value,
-                r.Counts.TotalPackets == 0 ? null : TrafficFormat.Number(r.Counts.TotalPackets), TrafficFormat.Tcp(r.Tcp), r.Node.Value, $"#{r.Event}",
+                Humanize.Time(r.First, now), $"{f.Source.Address}", f.Service?.Address?.ToString(), $"{f.Target.Address}", f.OutboundSource?.ToString(),
+                f.Network?.Value, r.Counts.TotalPackets == 0 ? null : TrafficFormat.Number(r.Counts.TotalPackets), TrafficFormat.Tcp(r.Tcp),
+                r.Node.Value, $"#{r.Event}",
             ];
             table.Add([Humanize.Time(r.Last, now), $"{f.Source}", TrafficFormat.Target(f), f.Service?.ToString(), PortOf(f),
                 TrafficFormat.Connections(r.Counts), TrafficFormat.Bytes(r.Counts), .. details, TrafficFormat.Verdict(r), TrafficFormat.Reason(r)]);

@@ -1,5 +1,6 @@
 using Fabric.FlowRecords;
 using Fabric.History.Tests;
+using Fabric.Messages;
 using static Fabric.History.Tests.Traffic.Flows;
 
 namespace Fabric.Cli.Tests.Traffic;
@@ -25,5 +26,18 @@ public sealed class OfflineTrafficTests
         Assert.Equal(3, both.ExitCode);
         Assert.Contains("tcp/5432", both.Stdout, StringComparison.Ordinal);
         Assert.Contains("there is no traffic.db beside its journal", both.Stderr, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Verbose_rows_tell_the_dialled_addresses_of_a_Service_apart()
+    {
+        await using var node = await WrittenNode.MakeAsync(1, new WrittenClock());
+        TrafficService[] dialled = [Service, Service with { Address = IpAddress.Parse("192.0.2.7") }];
+        using (var writer = TrafficWriter.Open(TrafficFile.PathForJournal(node.Path)))
+            writer.Write([.. dialled.Select(service => Record(Direct with { Service = service }, 1, node.Name))], [], Noon);
+
+        var result = await CliBinary.RunAsync("/nonexistent.sock", "observe", "--journal", node.Path, "--verbose");
+
+        Assert.All(dialled, service => Assert.Matches($"{Web.Address} +{service.Address} +{Db.Address} ", result.Stdout));
     }
 }
