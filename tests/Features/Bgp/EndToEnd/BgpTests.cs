@@ -138,7 +138,7 @@ public sealed class BgpTests(BgpLab lab) : IClassFixture<BgpLab>
     {
         await PutBalancerAsync(24, "Cluster", lab.Pods[2]);
         AwaitAdvertisers(24, lab.Nodes);
-        await AwaitServersAsync(24, isV6: false, answer => answer, "pod3 10.244.101.1", "pod3 10.244.102.1");
+        await AwaitServersAsync(24, isV6: false, answer => answer, $"pod3 {Client4}");
         try
         {
             var drain = Task.Run(async () =>

@@ -52,7 +52,7 @@ public sealed class RoutedPoolTests(BgpLab lab) : IClassFixture<BgpLab>
     });
 
     [SkippableFact]
-    public Task Services_reach_a_pod_and_keep_the_address_of_a_local_client() => TestAsync(async () =>
+    public Task Services_reach_a_pod_and_keep_the_address_of_the_client() => TestAsync(async () =>
     {
         await using var db = await PoolPod.StartAsync(lab, lab.First, "db-2");
         await using var web = await PoolPod.StartAsync(lab, lab.Third, "web-2");
@@ -62,7 +62,7 @@ public sealed class RoutedPoolTests(BgpLab lab) : IClassFixture<BgpLab>
         {
             var clusterIp = isV6 ? "fd00:96::42" : "10.96.0.42";
             await AwaitAnswerAsync(lab.Client, AddressOf(lab.First, isV6), 30_041, $"db-2 {ClientOf(isV6)}");
-            await AwaitAnswerAsync(lab.Client, AddressOf(lab.Second, isV6), 30_042, $"db-2 {(isV6 ? "fd00:244:0:2::1" : "10.244.102.1")}");
+            await AwaitAnswerAsync(lab.Client, AddressOf(lab.Second, isV6), 30_042, $"db-2 {ClientOf(isV6)}");
             await AwaitAnswerAsync(web.Sandbox.Namespace, clusterIp, 80, $"db-2 {web.AddressOf(isV6)}");
             Assert.StartsWith("db-2", await LabTraffic.AskAsync(db.Sandbox.Namespace, clusterIp, 80, within: Long), StringComparison.Ordinal);
             Assert.StartsWith("db-2", await LabTraffic.AskAsync(lab.Third.Namespace, clusterIp, 80, within: Long), StringComparison.Ordinal);
