@@ -123,7 +123,7 @@ internal sealed partial class JobRunner(Checkout checkout, Machine machine, Buil
         return variables;
     }
 
-    [GeneratedRegex("^((PATH|HOME|CI|XDG_CACHE_HOME|CHROMIUM|LAB_DATAPATH|TEST_SEEDS?|TEST_FIRST_SEED)$|(DOTNET|GUEST|VSTEST)_)")]
+    [GeneratedRegex("^((PATH|HOME|CI|XDG_CACHE_HOME|CHROMIUM|LAB_DATAPATH|TEST_SEEDS?|TEST_FIRST_SEED|TEST_CASE)$|(DOTNET|GUEST|VSTEST)_)")]
     private static partial Regex Inherited();
 
     [GeneratedRegex("^FABRIC_(SEED|SEEDS|FIRST_SEED|SEEDS_UNTIL|TRACE|STORE_JOURNAL|WRITE_GOLDEN)$")]
