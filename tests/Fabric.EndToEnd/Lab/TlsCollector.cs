@@ -28,6 +28,21 @@ internal sealed class TlsCollector : IDisposable
     /// <returns>The request line and headers of the next request, which gets no answer.</returns>
     public async Task<List<string>> ReceiveAsync()
     {
+        while (true)
+        {
+            try
+            {
+                return await ReadHeadersAsync();
+            }
+            catch (IOException)
+            {
+                // An agent that stops during the rollout abandons its handshake.
+            }
+        }
+    }
+
+    private async Task<List<string>> ReadHeadersAsync()
+    {
         await using var tls = new SslStream(new NetworkStream(await _listener.AcceptAsync(), ownsSocket: true));
         await tls.AuthenticateAsServerAsync(_certificate);
         using var reader = new StreamReader(tls);

@@ -11,7 +11,8 @@ internal sealed class HostPortRoutes(NodeName node, List<(Period Period, PodHost
     /// <param name="attempts">The clients' attempts. A team (a namespace-scoped user) may learn only of the pods that these have reached.</param>
     /// <param name="firstNodes">The nodes that record the clients' attempts.</param>
     /// <returns>Null unless the target is a node.</returns>
-    public static async Task<HostPortRoutes?> FindAsync(EvidenceSource source, ResolvedEndpoint target, List<Attempt> attempts, IEnumerable<NodeName> firstNodes)
+    public static async Task<HostPortRoutes?> FindAsync(
+        EvidenceSource source, ResolvedEndpoint target, List<Attempt> attempts, IEnumerable<NodeName> firstNodes)
     {
         if (target is not { Service: null, Instances: [.., { Pod: null, Addresses: [var address, ..] } end] })
             return null;
