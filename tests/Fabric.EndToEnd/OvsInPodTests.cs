@@ -54,9 +54,9 @@ public sealed class OvsInPodTests(OvsInPodLab lab) : IClassFixture<OvsInPodLab>
         var pods = await lab.PodsAsync("web");
         AwaitPing(pods[0], pods[1]);
         AwaitPing(pods[1], pods[0]);
-        // These nodes have no kube-proxy, which is all that is wrong with them.
-        var report = new Manual(lab.Cluster).Shell("fabric check || [ $? = 1 ]");
-        Assert.Matches(@"(?s)open-vswitch +passed.*full-mtu +passed.*the host's fault.*check kube-proxy.* 1 failed\n$", report);
+        // These nodes have no kube-proxy, and their pods need none.
+        var report = new Manual(lab.Cluster).Shell("fabric check");
+        Assert.Matches(@"(?s)open-vswitch +passed.*full-mtu +passed.*services +passed", report);
         lab.ReplaceOvs();
         AwaitPing(pods[0], pods[1]);
         AwaitPing(pods[1], pods[0]);
