@@ -14,7 +14,7 @@ public sealed class AgentClusterTests(AgentClusterLab lab) : IClassFixture<Agent
     [Trait("Tier", "release")]
     public Task One_agent_answers_for_all_and_names_one_that_was_killed() => lab.TestAsync(async () =>
     {
-        await WaitForMembersAsync(3);
+        await NodeAdmin.WaitForMembersAsync(lab.Nodes);
         using var pod = await lab.Third.AddPodAsync();
 
         var there = (await FabricTool.RunAsync(lab.First, "ports", "-o", "json", "--node", lab.Third.Lab.Name)).MustEndWith(0).Json;
@@ -58,7 +58,7 @@ public sealed class AgentClusterTests(AgentClusterLab lab) : IClassFixture<Agent
         rest.MustEndWith(3);
 
         await lab.Third.StartAsync();
-        await WaitForMembersAsync(3);
+        await NodeAdmin.WaitForMembersAsync(lab.Nodes);
         (await pod.DelAsync()).MustSucceed();
     });
 
@@ -66,7 +66,7 @@ public sealed class AgentClusterTests(AgentClusterLab lab) : IClassFixture<Agent
     [Trait("Tier", "all")]
     public Task An_agent_that_stops_hands_the_singletons_over_and_is_not_taken_for_dead() => lab.TestAsync(async () =>
     {
-        await WaitForMembersAsync(3);
+        await NodeAdmin.WaitForMembersAsync(lab.Nodes);
         var first = await NodeAdmin.WaitForSingletonsAsync(lab.Nodes);
 
         Assert.Equal(0, first.Agent!.Terminate());
@@ -76,7 +76,7 @@ public sealed class AgentClusterTests(AgentClusterLab lab) : IClassFixture<Agent
                 .Contains($"the agent of {first.Lab.Name} has left the others", StringComparison.Ordinal), "the others have seen it leave", FormedWithin);
 
         await first.StartAsync();
-        await WaitForMembersAsync(3);
+        await NodeAdmin.WaitForMembersAsync(lab.Nodes);
         Assert.Equal(next, await NodeAdmin.WaitForSingletonsAsync(lab.Nodes));
     });
 
@@ -87,14 +87,4 @@ public sealed class AgentClusterTests(AgentClusterLab lab) : IClassFixture<Agent
         Assert.Contains(pod.ContainerId[..8], answer.Stdout, StringComparison.Ordinal);
         Assert.Contains($"was found on node {lab.Third.Lab.Name}", answer.Stderr, StringComparison.Ordinal);
     }
-
-    private Task WaitForMembersAsync(int count) => LabWait.UntilAsync(async () =>
-    {
-        foreach (var node in lab.Nodes)
-        {
-            if ((await NodeAdmin.MembersAsync(node)).Members.Count(m => m.Agent is { Status: "up", UnreachableFrom.IsEmpty: true }) != count)
-                return false;
-        }
-        return true;
-    }, $"{count} agents are one cluster", FormedWithin);
 }

@@ -59,6 +59,18 @@ internal static class NodeAdmin
     public static Task WaitForStateAsync(EndToEndNode asked, EndToEndNode member, string state) => LabWait.UntilAsync(
         async () => (await MemberAsync(asked, member))?.State == state, $"{member.Lab.Name} is {state}", TimeSpan.FromSeconds(60));
 
+    /// <summary>Until each node sees all agents as reachable members.</summary>
+    /// <remarks>A restarted agent answers before that, but drops out once more while its former incarnation is removed.</remarks>
+    public static Task WaitForMembersAsync(IReadOnlyCollection<EndToEndNode> nodes) => LabWait.UntilAsync(async () =>
+    {
+        foreach (var node in nodes)
+        {
+            if ((await MembersAsync(node)).Members.Count(m => m.Agent is { Status: "up", UnreachableFrom.IsEmpty: true }) != nodes.Count)
+                return false;
+        }
+        return true;
+    }, $"{nodes.Count} agents are one cluster", TimeSpan.FromSeconds(90));
+
     /// <summary>Until these nodes agree that one of them runs the singletons.</summary>
     /// <remarks>A node names the last holder until the next one has spoken, and none at all if the last one was removed.</remarks>
     public static async Task<EndToEndNode> WaitForSingletonsAsync(IEnumerable<EndToEndNode> among)

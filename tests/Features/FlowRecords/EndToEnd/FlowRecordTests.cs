@@ -95,6 +95,7 @@ public sealed class FlowRecordTests(FlowRecordTests.Lab lab) : IClassFixture<Flo
         Assert.All(File.ReadLines(Lab.ExportOf(lab.Second)),
             line => Assert.Equal(TrafficVerdict.Denied, JsonSerializer.Deserialize(line, TrafficJson.Default.TrafficRecord)!.Flow.Verdict));
         await lab.Second.CrashAndRestartAsync();
+        await NodeAdmin.WaitForMembersAsync(lab.Nodes);
         await UntilAsync(async () => (await FabricTool.RunAsync(lab.First, "observe", "--since", "1s")).ExitCode == 0, "the restarted agent answers");
 
         var table = await ObserveAsync("--since", "1h", "-n", "denial", "--verdict", "denied", "--port", "9006");
