@@ -20,7 +20,7 @@ public sealed class AgentOptionChangeTests(OptionChangeLab lab) : IClassFixture<
 
         foreach (var node in lab.Nodes)
             (node.Options["overlay"], node.Options["vni"]) = ("geneve", "7");
-        Assert.Contains($"--confirm-change {Changes}", Assert.Throws<LabException>(() => DryRun(first)).Message, StringComparison.Ordinal);
+        Assert.Contains($"--confirm-change {Changes}", Assert.Throws<LabException>(() => first.DryRun()).Message, StringComparison.Ordinal);
         await first.CrashAndRestartAsync();
         Assert.Matches($"--confirm-change {Changes}.*\n503", Probe(first));
         using var late = await first.AddPodAsync();
@@ -29,7 +29,7 @@ public sealed class AgentOptionChangeTests(OptionChangeLab lab) : IClassFixture<
         // The second node misses the confirmed rollout, and follows the cluster afterwards.
         second.Agent!.Kill();
         first.Options["confirm-change"] = Changes;
-        DryRun(first);
+        first.DryRun();
         await first.CrashAndRestartAsync();
         await NodeAdmin.WaitForStateAsync(first, second, "unreachable");
         second.Launch();
@@ -60,7 +60,4 @@ public sealed class AgentOptionChangeTests(OptionChangeLab lab) : IClassFixture<
 
     private static string Probe(EndToEndNode node) =>
         node.Namespace.Run("curl", "--silent", "--noproxy", "*", "--write-out", "%{http_code}", "http://127.0.0.1:9440/readyz").Trim();
-
-    private static string DryRun(EndToEndNode node) =>
-        LabCommand.Run(Shipped.Agent, ["dry-run"], node.Options.ToDictionary(o => $"FABRIC_{o.Key.ToUpperInvariant().Replace('-', '_')}", o => o.Value));
 }

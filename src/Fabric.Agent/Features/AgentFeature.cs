@@ -3,6 +3,7 @@ using Fabric.Agent.Options;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Pipeline;
 using Fabric.Datapath.Reconcile;
+using Fabric.Entities;
 using Fabric.Messages;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -34,6 +35,9 @@ public abstract class AgentFeature : IOptionSource
     public virtual void CheckOptions(NodeOptions options, OptionValues values)
     {
     }
+
+    /// <summary>A journalled state as these options change it at the agent's start, for a dry run.</summary>
+    public virtual NodeState StateAtStart(NodeOptions options, NodeState state) => state;
 
     public virtual IFlowSource? NewFlowSource(NodeOptions options) => null;
 

@@ -46,11 +46,11 @@ internal sealed class UpgradeChecks(CheckRun run, ConnectionChecks connections)
     {
         var isSame = report.Added.IsEmpty && report.Removed.IsEmpty;
         var cut = report.Verdicts.Count(verdict => verdict.IsNewlyBlocked);
+        var flows = isSame ? $"all {report.Flows} unchanged" : $"{report.Removed.Length} removed and {report.Added.Length} added, for a total of {report.Flows}";
         return
         [
             CheckResult.Pass(Replay, $"{report.To} reads the journal of {report.From}"),
-            CheckResult.Pass("flows", isSame ? $"all {report.Flows} unchanged"
-                : $"{report.Removed.Length} removed and {report.Added.Length} added, for a total of {report.Flows}"),
+            CheckResult.Pass("flows", report.OmitsServices ? $"{flows}, not counting those for each Service, which the journal does not know yet" : flows),
             cut > 0 ? CheckResult.Fail("verdicts", $"{cut} of {report.Connections} connections would be cut", "read the changelog before you upgrade")
             : !report.Verdicts.IsEmpty
                 ? CheckResult.Warn("verdicts", $"{report.Verdicts.Length} of {report.Connections} connections would be allowed or take another path", null)

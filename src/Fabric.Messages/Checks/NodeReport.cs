@@ -40,7 +40,11 @@ public abstract class UdpPortSet(string checkName, string propertyName) : IContr
 /// <param name="From">The version of the agent that wrote the journal last.</param>
 /// <param name="Connections">How many connections were evaluated with the old and the new flows.</param>
 public sealed record DryRunReport(
-    string From, string To, int Flows, ImmutableArray<string> Removed, ImmutableArray<string> Added, int Connections, ImmutableArray<VerdictChange> Verdicts);
+    string From, string To, int Flows, ImmutableArray<string> Removed, ImmutableArray<string> Added, int Connections, ImmutableArray<VerdictChange> Verdicts)
+{
+    /// <summary>Whether the agent would also add flows for each Service, which the journal does not know yet.</summary>
+    public bool OmitsServices { get; init; }
+}
 
 /// <param name="IsNewlyBlocked">Whether the upgrade would block a connection that works now.</param>
 public sealed record VerdictChange(string Connection, string Before, string After, [property: JsonPropertyName("isCut")] bool IsNewlyBlocked);

@@ -65,11 +65,11 @@ public sealed class CheckCommands(string version, TimeProvider time)
             {
                 var journal = Path.Combine(options.StateDir, StateDirectory.JournalName);
                 var journalPath = HostOf(parsed).Resolve(journal) ?? throw new HistoryException($"there is no journal at {journal}");
-                var dryRun = new DryRun(options, journalPath, version, time);
                 // Values that a feature reads from the cluster at the agent's start are unknown here.
                 var isComplete = !InstalledFeatures.Of<IStartStep>().Any(step => step.UsesApi(raw));
                 // With only a state directory, compare just the flows: the other options are defaults, not proposed values.
                 var hasOptions = NodeOptionSpecs.All.Any(spec => spec.Name != "state-dir" && !raw.IsDefault(spec.Name));
+                var dryRun = new DryRun(options, areOptionsProposed: hasOptions, journalPath, version, time);
                 if (isComplete && hasOptions && await dryRun.ValidateOptionsAsync(cancellationToken) is [_, ..] refusals)
                 {
                     foreach (var refusal in refusals)

@@ -8,7 +8,8 @@ using Fabric.Policy;
 namespace Fabric.Node.Checks;
 
 /// <summary>Compares the flows in a journal with those that this version plans for the same state.</summary>
-internal sealed class DryRun(NodeOptions options, string journal, string version, TimeProvider time)
+/// <param name="areOptionsProposed">Whether the agent would start with these options. Otherwise they are mere defaults.</param>
+internal sealed class DryRun(NodeOptions options, bool areOptionsProposed, string journal, string version, TimeProvider time)
 {
     /// <summary>A running agent records flows up to a second after the state that caused them, so only differences that last this long count.</summary>
     private static readonly TimeSpan RecordingDelay = TimeSpan.FromSeconds(2);
@@ -48,7 +49,8 @@ internal sealed class DryRun(NodeOptions options, string journal, string version
         var before = await PastNode.FromStateAsync(past with { State = past.State with { Drift = null } }, new FlowTexts(history), cancellationToken);
         var plan = AgentFeature.NewFlowPlan(options);
         plan.HasMeters = true;
-        var after = before.With(before.State, plan.Compute(before.State).Values.SelectMany(flows => flows)
+        var started = areOptionsProposed ? AgentFeature.All.Aggregate(before.State, (state, feature) => feature.StateAtStart(options, state)) : before.State;
+        var after = before.With(started, plan.Compute(started).Values.SelectMany(flows => flows)
             .Aggregate(RecordedFlows.Empty, (flows, planned) => flows.Add(planned.Text.Id, planned.Flow)));
         var (old, planned) = (TextsOf(before), TextsOf(after));
         PacketQuery[] packets = old.SetEquals(planned) ? [] : [.. DryRunPackets.Of(before.State, Path.GetDirectoryName(journal)!)];
@@ -66,7 +68,7 @@ internal sealed class DryRun(NodeOptions options, string journal, string version
                 verdicts.Add(new VerdictChange(packet.ToString(), oldResult.ToString(), newResult.ToString(), oldResult.IsAnswered && !newResult.IsAnswered));
         }
         return new DryRunReport(before.State.Agent!.Version, version, planned.Count, [.. old.Except(planned)], [.. planned.Except(old)], packets.Length,
-            verdicts.ToImmutable());
+            verdicts.ToImmutable()) { OmitsServices = started.ServiceProxy is { Scope: not ServiceScope.Off, HasSynced: false } };
     }
 
     private static ImmutableSortedSet<string> TextsOf(PastNode node) =>

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using System.Text.Json;
 using System.Text.Json.Nodes;
 using Fabric.Actors;
 using Fabric.Datapath.Reconcile;
@@ -75,6 +76,13 @@ public sealed class EndToEndNode : IDisposable
     public AgentProcess? Agent { get; private set; }
 
     public bool IsServing => Agent is { HasExited: false };
+
+    /// <summary>What this checkout's <c>fabric-node dry-run</c> reports for the node's journal and options.</summary>
+    public DryRunReport DryRun()
+    {
+        var environment = Options.ToDictionary(o => $"FABRIC_{o.Key.ToUpperInvariant().Replace('-', '_')}", o => o.Value);
+        return JsonSerializer.Deserialize(LabCommand.Run(Shipped.Agent, ["dry-run"], environment), CheckJson.Default.DryRunReport)!;
+    }
 
     /// <summary>Starts the agent without waiting for it.</summary>
     public AgentProcess Launch() => Agent = AgentProcess.Start(Namespace, LogFile, Options, Program);

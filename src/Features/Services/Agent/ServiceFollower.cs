@@ -77,10 +77,14 @@ internal sealed class ServiceFollower : IAgentPart, IStatusSource
 
     public INodeJournal Journal => _journal.Events;
 
+    /// <summary>The state that is in effect until the cluster's Services have been read.</summary>
+    public static ServiceState AtStart(ServiceState journalled, NodeOptions options) =>
+        journalled.With(options.Services, journalled.HasSynced).With(ProfileIn(journalled.Profile?.Zone));
+
     public async Task LoadAsync(CancellationToken cancellationToken)
     {
         _journal = await _openJournal(cancellationToken);
-        _projection.SetSlice(_journal.State.With(_options.Services, _journal.State.HasSynced).With(ProfileIn(_journal.State.Profile?.Zone)));
+        _projection.SetSlice(AtStart(_journal.State, _options));
     }
 
     public ServiceProxyStatus GetStatus() =>

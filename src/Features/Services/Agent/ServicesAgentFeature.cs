@@ -3,6 +3,7 @@ using Fabric.Agent.Options;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Pipeline;
 using Fabric.Datapath.Reconcile;
+using Fabric.Entities;
 using Fabric.Messages;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -35,6 +36,8 @@ public sealed class ServicesAgentFeature : AgentFeature
         if (options.Services != ServiceScope.Off)
             values.FailWithoutKubernetes(options, "services", "Services need the Kubernetes API");
     }
+
+    public override NodeState StateAtStart(NodeOptions options, NodeState state) => state.With(ServiceFollower.AtStart(state.Services, options));
 
     public override IFlowSource NewFlowSource(NodeOptions options) => new ServiceFlowSource(options.Proxy.NodePortCidrs);
 

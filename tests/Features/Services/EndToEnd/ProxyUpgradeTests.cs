@@ -1,6 +1,7 @@
 using System.Text;
 using Fabric.Kubernetes;
 using Fabric.Lab;
+using Fabric.Services;
 
 namespace Fabric.EndToEnd;
 
@@ -42,8 +43,13 @@ public sealed class ProxyUpgradeTests(ProxyUpgradeLab lab) : IClassFixture<Proxy
 
         foreach (var node in lab.Nodes)
         {
+            var dryRun = node.DryRun();
             await RestartAsync(node, program: null);
             await FabricTool.UntilJournalledAsync(node, "default/shop", shop.AddressV6);
+            Assert.True(dryRun.OmitsServices);
+            Assert.Contains(dryRun.Added, flow => flow.Contains($"zone={ServiceLayout.ServiceZone}", StringComparison.Ordinal));
+            Assert.Empty(dryRun.Verdicts);
+            Assert.False(node.DryRun().OmitsServices);
             await OpenAsync(kept, $"after the upgrade of {node.Lab.Name}");
         }
         foreach (var node in lab.Nodes)
