@@ -50,7 +50,7 @@ internal sealed class UpgradeChecks(CheckRun run, ConnectionChecks connections)
         return
         [
             CheckResult.Pass(Replay, $"{report.To} reads the journal of {report.From}"),
-            CheckResult.Pass("flows", report.OmitsServices ? $"{flows}, not counting those for each Service, which the journal does not know yet" : flows),
+            CheckResult.Pass("flows", report.OmitsServices ? $"{flows}, without those for each Service, which the journal does not know yet" : flows),
             cut > 0 ? CheckResult.Fail("verdicts", $"{cut} of {report.Connections} connections would be cut", "read the changelog before you upgrade")
             : !report.Verdicts.IsEmpty
                 ? CheckResult.Warn("verdicts", $"{report.Verdicts.Length} of {report.Connections} connections would be allowed or take another path", null)
