@@ -100,6 +100,7 @@ public sealed class FilterTrafficTests
     [SkippableTheory]
     [InlineData(true, true)]
     [InlineData(false, false)]
+    [Trait("Tier", "release")]
     public async Task A_server_in_the_pod_continues_an_allowed_connection_that_conntrack_lacks_and_no_other(bool readsSockets, bool isEgressIsolated)
     {
         using var lab = await StartAsync();

@@ -34,6 +34,7 @@ public sealed class NodePortTrafficTests(PipelineLab lab) : IClassFixture<Pipeli
     [SkippableTheory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Tier", "release")]
     public async Task With_the_policy_Local_a_pod_gets_the_endpoints_of_the_peer_that_it_dials_or_nothing(bool v6)
     {
         NeedsLab();

@@ -40,6 +40,7 @@ public sealed class RelayTrafficTests(PipelineLab lab) : IClassFixture<PipelineL
 
     [SkippableTheory]
     [MemberData(nameof(Cases))]
+    [Trait("Tier", "release")]
     public async Task One_source_port_at_two_entry_nodes_makes_two_connections(ServiceScope scope, bool v6)
     {
         await ServeAsync(scope, v6);
@@ -61,6 +62,7 @@ public sealed class RelayTrafficTests(PipelineLab lab) : IClassFixture<PipelineL
 
     [SkippableTheory]
     [MemberData(nameof(Cases))]
+    [Trait("Tier", "release")]
     public async Task One_datagram_socket_gets_each_answer_from_the_node_that_it_asked(ServiceScope scope, bool v6)
     {
         await ServeAsync(scope, v6);
@@ -75,6 +77,7 @@ public sealed class RelayTrafficTests(PipelineLab lab) : IClassFixture<PipelineL
 
     [SkippableTheory]
     [MemberData(nameof(Cases))]
+    [Trait("Tier", "release")]
     public async Task A_client_is_masqueraded_towards_the_last_release_and_its_connection_survives_the_upgrade(ServiceScope scope, bool v6)
     {
         await ServeAsync(scope, v6, isPeerUpgraded: false);
