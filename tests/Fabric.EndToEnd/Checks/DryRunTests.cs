@@ -39,7 +39,7 @@ public sealed class DryRunTests(DryRunLab lab) : IClassFixture<DryRunLab>
         await node.CrashAndRestartAsync();
 
         var after = node.Flows();
-        Assert.NotEmpty(report.Added.Concat(report.Removed));
+        Assert.NotEmpty(report.Removed);
         Assert.Equal((before.Except(after).Count(), after.Except(before).Count()), (report.Removed.Length, report.Added.Length));
         Assert.True(report.Connections > 0);
         Assert.DoesNotContain(report.Verdicts, verdict => verdict.IsNewlyBlocked);
