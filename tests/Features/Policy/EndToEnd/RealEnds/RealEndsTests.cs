@@ -67,11 +67,9 @@ public sealed class RealEndsTests(RealEndsLab lab, ITestOutputHelper output) : I
     private static int? Setting(string name) => Environment.GetEnvironmentVariable(name) is [_, ..] text ? int.Parse(text, CultureInfo.InvariantCulture) : null;
 
     private static IEnumerable<Case> CasesOf(Round round) => Setting("TEST_CASE") is { } index ? [round.Cases[index]]
-        : round.Cases.Where(drawn => FragmentsTunnelPackets(drawn.IsV6) || !NeedsFragmentedTunnelPackets(Setup.Of(round.Seed), drawn));
+        : round.Cases.Where(drawn => LabDatapath.Default.IsKernel || !NeedsFragmentedTunnelPackets(Setup.Of(round.Seed), drawn));
 
-    /// <summary>Only the kernel datapath does so, and only for IPv4 (docs/reference/datapaths.md).</summary>
-    private static bool FragmentsTunnelPackets(bool isV6) => LabDatapath.Default.IsKernel && !isV6;
-
+    /// <summary>The userspace datapath has none (docs/reference/datapaths.md).</summary>
     private static bool NeedsFragmentedTunnelPackets(Setup setup, Case drawn) => setup.RoutingMode != "tunnel"
         && drawn is { Traffic: Traffic.FragmentedUdp, Route: { Client.Kind: EndKind.Node, IsFromOtherNode: true } route }
         && route.Client.Node == route.Server.Node;
