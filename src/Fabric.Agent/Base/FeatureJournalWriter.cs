@@ -22,6 +22,7 @@ public sealed class FeatureJournalWriter : IAsyncDisposable
     private readonly EntityHost _host;
     private readonly HlcClock _clock;
     private readonly Retention _retention;
+    private readonly RetentionClock _retentionClock;
     private IEvent? _unconfirmedEvent;
     private long _sequenceNr;
     private long _ordering;
@@ -33,6 +34,7 @@ public sealed class FeatureJournalWriter : IAsyncDisposable
     {
         (_feature, Events, _stream, _clock, _retention) = (feature, journal, head.Stream, clock, retention);
         (_sequenceNr, _ordering, State) = (head.LastSequenceNr, past.Ordering, past.State);
+        _retentionClock = new RetentionClock(clock.Time);
         _recorder = new FeatureRecorder(_stream.Kind);
         _host = primaryHost.StartSecondary(_stream.Kind, feature.Events.SeparateCatalog!);
         _host.Register(_recorder, journal);
@@ -157,6 +159,6 @@ public sealed class FeatureJournalWriter : IAsyncDisposable
         // Compaction drops only events covered by a snapshot of their own stream. An empty one is enough: the snapshot above has all their data.
         await Events.SaveSnapshotAsync(new Snapshot(_stream, _sequenceNr, _recorder.StateManifest, reading.Hlc, "{}"u8.ToArray()), cancellationToken);
         (_bytesSinceSnapshot, _snapshotBytes) = (0, payload.WrittenCount);
-        await Events.CompactAsync(_retention, _ordering, null, reading.Wall, cancellationToken);
+        await Events.CompactAsync(_retention, _ordering, null, _retentionClock.Read().Earliest, cancellationToken);
     }
 }

@@ -17,6 +17,8 @@ internal sealed class JournalMaintenance(
 {
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(1);
 
+    private readonly RetentionClock _clock = new(time);
+
     public void Record(NodeEvent e) =>
         host.Tell(AgentLifecycle.Id(node.Options.NodeName), new AgentLifecycle.Record(e), CorrelationId.None);
 
@@ -64,7 +66,7 @@ internal sealed class JournalMaintenance(
     {
         await projection.SaveSnapshotAsync(cancellationToken);
         var report = await projection.Journal.CompactAsync(
-            retention, projection.SnapshotOrdering, ReferencedTextIds.Of(projection.State), time.GetUtcNow(), cancellationToken);
+            retention, projection.SnapshotOrdering, ReferencedTextIds.Of(projection.State), _clock.Read().Earliest, cancellationToken);
         // Events that no snapshot of their stream covers can't be dropped. Start the idle stream's actor, which saves a snapshot when it passivates.
         if (report.BlockingStream is { } blockingStream && host.IsRegistered(blockingStream))
             host.Activate(blockingStream);

@@ -51,6 +51,29 @@ public sealed class ServiceJournalTests : IDisposable
         Assert.Contains(path, fault.Message, StringComparison.Ordinal);
     }
 
+    [Fact]
+    [Trait("Tier", "release")]
+    public async Task A_clock_step_expires_no_history()
+    {
+        var time = new PassingTime();
+        var (path, state) = (Path.Combine(_directory, ServiceHistory.Name), ServiceState.Empty.With(ServiceScope.Pods, hasSynced: true));
+        await ServiceNode.WithJournalAsync(SqliteNodeJournal.Open(path), ServiceNode.Options, time, async journal =>
+        {
+            Assert.Null(await journal.WriteAsync(state, "synced", default));
+            time.Offset = TimeSpan.FromDays(30);
+            // Enough for a snapshot, after which the journal is compacted.
+            for (var step = 1; step <= 30; step++)
+            {
+                state = state.With([.. Enumerable.Range(1, 1000).Select(id => Frontend((uint)id, step))], []);
+                Assert.Null(await journal.WriteAsync(state, "EndpointSlices changed", default));
+            }
+        });
+
+        await using var file = SqliteNodeJournal.Open(path);
+        var summary = await file.SummarizeAsync(default);
+        Assert.Equal((true, 1L), (summary.Retention is not null, (await file.ReadExtentAsync(default)).FirstOrdering));
+    }
+
     private static ServiceFrontend Frontend(uint id, int step) => new(
         id, "shop", $"s{id}", "http", PortRange.Tcp, 80, [new ServiceAddress(IpAddress.V4(0x0a600000 + id))], 0,
         [new ServiceEndpoint(IpAddress.V4(0x0af40000 + (uint)step), 8080)]);
@@ -59,10 +82,12 @@ public sealed class ServiceJournalTests : IDisposable
     {
         public TimeSpan Passed { get; set; }
 
+        public TimeSpan Offset { get; set; }
+
         public override long TimestampFrequency => TimeSpan.TicksPerSecond;
 
         public override long GetTimestamp() => Passed.Ticks;
 
-        public override DateTimeOffset GetUtcNow() => DateTimeOffset.UnixEpoch.AddYears(56) + Passed;
+        public override DateTimeOffset GetUtcNow() => DateTimeOffset.UnixEpoch.AddYears(56) + Passed + Offset;
     }
 }
