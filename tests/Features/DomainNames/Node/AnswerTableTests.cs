@@ -45,6 +45,19 @@ public sealed class AnswerTableTests
     }
 
     [Fact]
+    public void A_clock_step_forgets_no_answer_that_may_be_in_use()
+    {
+        Add("a.allowed.test", 1, at: 0, ttl: 60);
+        Add("b.allowed.test", 2, at: 0, ttl: 600);
+        Expire(60);
+        _table.SetConnected(new HashSet<IpAddress> { IpAddress.V4(1) }, s_start.AddSeconds(61));
+
+        Expire(30 * 86_400);
+
+        Assert.Equal([DnsAnswerStatus.Expired, DnsAnswerStatus.Expired], _table.All.Select(answer => answer.Status));
+    }
+
+    [Fact]
     public void A_shorter_TTL_never_shortens_an_answer_and_a_longer_one_is_reported_at_once()
     {
         Add("a.allowed.test", 1, ttl: 5);
@@ -99,6 +112,7 @@ public sealed class AnswerTableTests
         Add("a.allowed.test", 1);
         Expire(60);
         _table.SetConnected(new HashSet<IpAddress> { IpAddress.V4(1) }, s_start.AddSeconds(80_000));
+        _table.SetConnected(new HashSet<IpAddress>(), s_start.AddSeconds(80_060));
 
         Expire(80_000 + 86_399);
         Assert.Single(_table.ClausesOf(IpAddress.V4(1), DnsAnswerStatus.Expired));

@@ -135,6 +135,11 @@ internal sealed class AnswerTable(int maxNames, int maxAddresses, Action<DnsAnsw
     {
         for (; limit > 0 && _byDeadline.Min is { } entry && entry.Due <= now; limit--)
         {
+            // An answer that may be in use is kept for another period, so that a clock step does not cut its connections.
+            var mayBeInUse = entry.Answer.Status == DnsAnswerStatus.Valid || entry.RankIfExpired == Rank.Connected;
+            if (DeadlineOf(entry) <= now && mayBeInUse)
+                entry.ConnectedAt = now;
+
             if (DeadlineOf(entry) <= now && entry.Answer.Status != DnsAnswerStatus.Valid)
             {
                 Remove(entry, AnswerChange.Forgotten);
