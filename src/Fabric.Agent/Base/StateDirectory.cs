@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Security.Cryptography;
+using Fabric.Actors;
 using Fabric.Linux.State;
 using Fabric.Messages;
 
@@ -132,7 +133,9 @@ public sealed class StateDirectory : IDisposable
     /// <exception cref="IOException">Another agent owns the directory, or it can't be written at the first start.</exception>
     public static StateDirectory Open(string path)
     {
-        Directory.CreateDirectory(path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+        Directory.CreateDirectory(path, PrivateFiles.OwnerOnly);
+        // The kubelet and the CNI plugin's installation create it too, for everyone to read.
+        PrivateFiles.Restrict(path);
         var owner = FileLock.Acquire(path);
         try
         {

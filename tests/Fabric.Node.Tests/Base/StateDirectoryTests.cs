@@ -1,3 +1,4 @@
+using Fabric.Actors;
 using Fabric.Agent.Base;
 
 namespace Fabric.Node.Tests;
@@ -19,6 +20,22 @@ public sealed class StateDirectoryTests : IDisposable
         directory.MarkCidrsConfirmed("boot");
         directory.SaveKubernetesAuthorities([.. after.Split(' ')]);
         Assert.Equal(isConfirmed, directory.IsBootConfirmed("boot"));
+    }
+
+    [Fact]
+    public async Task Only_the_owner_can_read_a_directory_and_a_journal_that_were_open_to_all()
+    {
+        var journal = Path.Combine(_folder.FullName, StateDirectory.JournalName);
+        await SqliteNodeJournal.Open(journal).DisposeAsync();
+        Assert.Equal(AtomicFile.Private, File.GetUnixFileMode(journal));
+        File.SetUnixFileMode(journal, AtomicFile.Readable);
+        File.SetUnixFileMode(_folder.FullName, AtomicFile.Executable);
+
+        using var directory = StateDirectory.Open(_folder.FullName);
+        await using var reopened = SqliteNodeJournal.Open(journal);
+
+        Assert.Equal(PrivateFiles.OwnerOnly, File.GetUnixFileMode(_folder.FullName));
+        Assert.All(Directory.GetFiles(_folder.FullName), file => Assert.Equal(AtomicFile.Private, File.GetUnixFileMode(file)));
     }
 
     public void Dispose() => _folder.Delete(recursive: true);

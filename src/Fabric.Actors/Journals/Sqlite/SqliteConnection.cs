@@ -50,6 +50,9 @@ public sealed unsafe class SqliteConnection : IDisposable
             connection.Dispose();
             throw error;
         }
+        // SQLite creates a database for everyone to read, and gives its later log the database's mode.
+        if ((flags & SqliteNative.OpenCreate) != 0)
+            Array.ForEach([path, $"{path}-wal", $"{path}-shm"], PrivateFiles.Restrict);
         _ = SqliteNative.BusyTimeout(handle, (int)busyTimeout.TotalMilliseconds);
         return connection;
     }
