@@ -23,7 +23,8 @@ internal static class FlowRecordParts
             services.AddPart<ServiceNames>();
         if (options.MetricsAddress is not null)
         {
-            services.AddSingleton<TrafficMetrics>().AddSingleton<ITrafficListener>(s => s.GetRequiredService<TrafficMetrics>())
+            services.AddSingleton(s => new TrafficMetrics(s.GetRequiredService<NodeMetrics>(), records.ShowsNamespacesInMetrics))
+                .AddSingleton<ITrafficListener>(s => s.GetRequiredService<TrafficMetrics>())
                 .AddSingleton<INetworkErrorListener>(s => s.GetRequiredService<TrafficMetrics>())
                 .AddSingleton<IMetricSource>(s => s.GetRequiredService<TrafficMetrics>());
         }

@@ -7,7 +7,8 @@ using Prometheus;
 namespace Fabric.FlowRecords.Agent;
 
 /// <summary>Metrics of the traffic by namespace and verdict, and of the traffic that is missing from the flow records. Lives on the event loop.</summary>
-internal sealed class TrafficMetrics(NodeMetrics metrics) : ITrafficListener, INetworkErrorListener, IMetricSource
+/// <param name="showsNamespaces">If false, all pods count as <c>(pod)</c>, because whoever reaches the node can read its metrics.</param>
+internal sealed class TrafficMetrics(NodeMetrics metrics, bool showsNamespaces) : ITrafficListener, INetworkErrorListener, IMetricSource
 {
     /// <summary>The limit for each metric. Further pairs of namespaces are counted as <see cref="Other"/>.</summary>
     public const int MaxSeries = 500;
@@ -90,5 +91,5 @@ internal sealed class TrafficMetrics(NodeMetrics metrics) : ITrafficListener, IN
     private static string DirectionOf(TrafficRecord record) =>
         record.Flow.Source.Node != record.Node ? "ingress" : record.Flow.Target.Node != record.Node ? "egress" : "local";
 
-    private static string NamespaceOf(TrafficEnd end) => end.Namespace ?? $"({EnumNames.Of(end.Kind)})";
+    private string NamespaceOf(TrafficEnd end) => (showsNamespaces ? end.Namespace : null) ?? $"({EnumNames.Of(end.Kind)})";
 }

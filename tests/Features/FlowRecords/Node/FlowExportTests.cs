@@ -100,10 +100,24 @@ public sealed class FlowExportTests : IDisposable
     public async Task Metrics_have_a_limited_number_of_series_and_lose_no_count()
     {
         var metrics = new NodeMetrics("1");
-        new TrafficMetrics(metrics).Add([.. Enumerable.Range(0, 600).Select(n => Record(Direct with { Source = Web with { Namespace = $"team-{n}" } }))], []);
+        new TrafficMetrics(metrics, showsNamespaces: true)
+            .Add([.. Enumerable.Range(0, 600).Select(n => Record(Direct with { Source = Web with { Namespace = $"team-{n}" } }))], []);
         var series = (await MetricsTests.TextAsync(metrics)).Split('\n').Where(line => line.StartsWith("fabric_traffic_connections_total{", StringComparison.Ordinal)).ToArray();
         Assert.Equal(TrafficMetrics.MaxSeries + 1, series.Length);
         Assert.Contains("""fabric_traffic_connections_total{direction="egress",source_namespace="(other)",target_namespace="(other)",verdict="allowed"} 100""", series);
+    }
+
+    [Fact]
+    public async Task Metrics_name_no_namespace_unless_asked()
+    {
+        var metrics = new NodeMetrics("1");
+        new TrafficMetrics(metrics, showsNamespaces: false).Add([Record(Direct) with { Tcp = new TcpStatistics { Segments = 1 } }], []);
+
+        var text = await MetricsTests.TextAsync(metrics);
+
+        Assert.DoesNotContain(Web.Namespace!, text, StringComparison.Ordinal);
+        Assert.Contains("""connections_total{direction="egress",source_namespace="(pod)",target_namespace="(pod)",verdict="allowed"} 1""", text,
+            StringComparison.Ordinal);
     }
 
     private async Task CollectAsync(TrafficRecord[] records)
