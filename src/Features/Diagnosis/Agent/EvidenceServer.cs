@@ -47,6 +47,8 @@ internal sealed class EvidenceServer(
                 await loop.RunAsync(flush);
             var isBehind = !_overdueFlush.IsCompleted;
             var result = await Task.Run(() => route.ReadAsync(reader.JournalPath, query, request.Aborted), request.Aborted);
+            if (result is NodeAttempts { Failure: { } failure })
+                traffic?.Report(failure);
             if (isBehind && result is NodeAttempts attempts && attempts with { Gaps = attempts.Gaps.Add(UnstoredGap) } is T withGap)
                 result = withGap;
             await request.WriteAsync(result, route.Json);

@@ -64,6 +64,10 @@ public sealed record NodeAttempts(bool HasRecords, ImmutableArray<FlowAttempts> 
 {
     /// <summary>In a query for failures only, whether the node has also recorded a fault of its own or of a path.</summary>
     public bool HasFaults { get; init; }
+
+    /// <summary>Why the flow records could not be read. Known only to the process that read them.</summary>
+    [JsonIgnore]
+    public Actors.JournalException? Failure { get; init; }
 }
 
 /// <summary>The flow records that tell which pods and Services a namespace has had connections with.</summary>

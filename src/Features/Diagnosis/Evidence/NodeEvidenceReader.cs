@@ -67,11 +67,12 @@ internal static class NodeEvidenceReader
 
     public static async Task<NodeAttempts> ReadAttemptsAsync(string journal, EvidenceQuery query, CancellationToken cancellationToken)
     {
+        NodeAttempts? attempts = null;
         try
         {
             if (TrafficFile.PathForJournal(journal) is var path && !File.Exists(path))
                 return new NodeAttempts(false, [], ["it has no flow records"]);
-            var attempts = ReadAttempts(path, query, cancellationToken);
+            attempts = ReadAttempts(path, query, cancellationToken);
             if (!query.OnlyFailed)
                 return attempts;
             await using var history = await NodeHistory.OpenAsync(journal, cancellationToken);
@@ -82,7 +83,7 @@ internal static class NodeEvidenceReader
         }
         catch (JournalException e)
         {
-            return new NodeAttempts(false, [], [e.Message]);
+            return new NodeAttempts(false, [], [e.Message]) { Failure = attempts is null ? e : null };
         }
     }
 

@@ -8,15 +8,19 @@ namespace Fabric.FlowRecords.Agent;
 /// <summary>Sums connection counts by address until the addresses are resolved to names. Its size is bounded under any traffic. Not thread-safe.</summary>
 internal sealed class ConnectionSums(NodeName node, TimeProvider time)
 {
+    /// <summary>The limit of one source. <see cref="SourceShares"/> gives all together twice as many.</summary>
     public const int MaxKeys = 16_384;
 
-    /// <summary>Distinct external addresses per minute. Further ones count as 0.0.0.0 or ::, so that a flood can't displace the cluster's own flows.</summary>
+    /// <summary>One pod's external addresses per minute. Further ones count as 0.0.0.0 or ::, so that a flood can't displace the cluster's own flows.</summary>
     public const int MaxExternalAddresses = 1024;
 
-    private readonly HashSet<IpAddress> _external = [], _externalOfHost = [];
-    private readonly Dictionary<TrafficLossKind, TrafficLoss> _losses = [];
+    /// <summary>Leaves a quarter of a source's share to its connections, which matter more than their outcomes.</summary>
+    private const double DetailsPart = 0.6;
+
+    private readonly SourceShares _shares = new(MaxKeys);
+    private readonly ExternalAddresses _external = new(), _externalOfHost = new();
+    private readonly Dictionary<(TrafficLossKind, TrafficLossCause), TrafficLoss> _losses = [];
     private Dictionary<ConnectionKey, ConnectionSum> _sums = [];
-    private long _minute;
 
     /// <summary>The default network's conntrack zone. The addresses of virtual networks are never external.</summary>
     public int DefaultZone { get; set; }
@@ -29,51 +33,53 @@ internal sealed class ConnectionSums(NodeName node, TimeProvider time)
     public bool LeavesPodNetwork(in ConnectionKey key) => IsOfDefaultNetwork(key) && IsInternal(key.Source) && !IsInternal(key.Target);
 
     /// <param name="began">When the attempts began.</param>
-    public void Add(ConnectionKey key, TrafficOutcome outcome, long attempts, DateTimeOffset began)
-    {
-        // The last quarter of the capacity is reserved for connections, which matter more than their outcomes.
-        if (_sums.Count < MaxKeys * 3 / 4)
-            Add(key with { Outcome = outcome }, new TrafficCounts(attempts), began);
-    }
+    public void Add(ConnectionKey key, TrafficOutcome outcome, long attempts, DateTimeOffset began) =>
+        TryAdd(key with { Outcome = outcome }, new TrafficCounts(attempts), began, null, DetailsPart);
 
-    public void Add(ConnectionKey key, TcpStatistics statistics, DateTimeOffset at)
-    {
-        if (_sums.Count < MaxKeys * 3 / 4)
-            Add(key, default, at, statistics);
-    }
+    public void Add(ConnectionKey key, TcpStatistics statistics, DateTimeOffset at) => TryAdd(key, default, at, statistics, DetailsPart);
 
-    public void Add(ConnectionKey key, TrafficCounts counts, DateTimeOffset at, TcpStatistics? statistics = null)
+    public void Add(ConnectionKey key, TrafficCounts counts, DateTimeOffset at)
     {
-        // A scan of the node must not displace the external addresses of its pods' flows.
-        var external = key is { Zone: 0, OriginalTarget: null } ? _externalOfHost : _external;
-        if (IsOfDefaultNetwork(key))
-            key = key with { Source = LimitExternalAddress(key.Source, external, at), Target = LimitExternalAddress(key.Target, external, at) };
-        if (_sums.Count >= MaxKeys && !_sums.ContainsKey(key))
-        {
+        if (!TryAdd(key, counts, at, null, part: 1))
             RecordLoss(TrafficLossKind.Flows, Math.Max(1, counts.Connections));
-            return;
-        }
-        ref var sum = ref CollectionsMarshal.GetValueRefOrAddDefault(_sums, key, out var isKnown);
-        sum = new ConnectionSum(isKnown && sum.First < at ? sum.First : at, sum.Last > at ? sum.Last : at, sum.Counts.PlusConcurrent(counts),
-            TcpStatistics.Sum(sum.Tcp, statistics));
     }
 
     /// <summary>Notes a loss: traffic that is missing from the flow records, or only estimated.</summary>
     /// <param name="since">The beginning of the loss; null if it is now.</param>
-    public void RecordLoss(TrafficLossKind kind, long count, DateTimeOffset? since = null)
+    public void RecordLoss(TrafficLossKind kind, long count, DateTimeOffset? since = null, TrafficLossCause cause = TrafficLossCause.None)
     {
         var now = time.GetUtcNow();
-        var loss = new TrafficLoss(node, kind, since ?? now, now, count);
-        _losses[kind] = _losses.TryGetValue(kind, out var earlier) ? earlier.Plus(loss) : loss;
+        var loss = new TrafficLoss(node, kind, since ?? now, now, count) { Cause = cause };
+        _losses[(kind, cause)] = _losses.TryGetValue((kind, cause), out var earlier) ? earlier.Plus(loss) : loss;
     }
 
-    public Dictionary<ConnectionKey, ConnectionSum> Drain() => Interlocked.Exchange(ref _sums, []);
+    public Dictionary<ConnectionKey, ConnectionSum> Drain()
+    {
+        _shares.Clear();
+        return Interlocked.Exchange(ref _sums, []);
+    }
 
     public TrafficLoss[] TakeLosses()
     {
         TrafficLoss[] losses = [.. _losses.Values];
         _losses.Clear();
         return losses;
+    }
+
+    private bool TryAdd(ConnectionKey key, TrafficCounts counts, DateTimeOffset at, TcpStatistics? statistics, double part)
+    {
+        var isDefault = IsOfDefaultNetwork(key);
+        var source = !isDefault || IsInternal(key.Source) ? key.Source : SourceShares.External;
+        // A scan of the node must not displace the external addresses of its pods' flows.
+        var external = key is { Zone: 0, OriginalTarget: null } ? _externalOfHost : _external;
+        if (isDefault)
+            key = key with { Source = LimitExternalAddress(key.Source, key.Target, external), Target = LimitExternalAddress(key.Target, key.Source, external) };
+        if (!_sums.ContainsKey(key) && !_shares.TryTake(source, part))
+            return false;
+        ref var sum = ref CollectionsMarshal.GetValueRefOrAddDefault(_sums, key, out var isKnown);
+        sum = new ConnectionSum(isKnown && sum.First < at ? sum.First : at, sum.Last > at ? sum.Last : at, sum.Counts.PlusConcurrent(counts),
+            TcpStatistics.Sum(sum.Tcp, statistics));
+        return true;
     }
 
     private bool IsOfDefaultNetwork(in ConnectionKey key) => key.Zone == DefaultZone || key.Zone is 0 or ServiceLayout.ServiceZone;
@@ -88,18 +94,33 @@ internal sealed class ConnectionSums(NodeName node, TimeProvider time)
         return false;
     }
 
-    private IpAddress LimitExternalAddress(IpAddress address, HashSet<IpAddress> external, DateTimeOffset at)
+    /// <param name="peer">The other end of the connection, whose share the address takes.</param>
+    private IpAddress LimitExternalAddress(IpAddress address, IpAddress peer, ExternalAddresses external)
     {
         if (IsInternal(address))
             return address;
-        if (at.UtcTicks / TimeSpan.TicksPerMinute is var minute && minute > _minute)
+        var minute = time.GetUtcNow().UtcTicks / TimeSpan.TicksPerMinute;
+        if (external.TryAdd(address, IsInternal(peer) ? peer : SourceShares.External, minute))
+            return address;
+        return address.IsV6 ? IpAddress.V6(0) : IpAddress.V4(0);
+    }
+
+    /// <summary>The external addresses of one minute.</summary>
+    private sealed class ExternalAddresses
+    {
+        private readonly HashSet<IpAddress> _known = [];
+        private readonly SourceShares _shares = new(MaxExternalAddresses);
+        private long _minute;
+
+        public bool TryAdd(IpAddress address, IpAddress owner, long minute)
         {
-            _minute = minute;
-            _external.Clear();
-            _externalOfHost.Clear();
+            if (minute != _minute)
+            {
+                _minute = minute;
+                _known.Clear();
+                _shares.Clear();
+            }
+            return _known.Contains(address) || _shares.TryTake(owner) && _known.Add(address);
         }
-        if (external.Count < MaxExternalAddresses)
-            external.Add(address);
-        return external.Contains(address) ? address : address.IsV6 ? IpAddress.V6(0) : IpAddress.V4(0);
     }
 }

@@ -61,8 +61,9 @@ internal sealed class DeniedPackets(ConnectionSums sums, ConnectionIndex index, 
 
     private bool IsNewAttempt(DroppedPacket packet, DateTimeOffset at)
     {
-        if (at - _attemptsSince > s_attemptWindow || _attempts.Count == MaxAttempts)
-            (_earlierAttempts, _attempts, _attemptsSince) = (at - _attemptsSince > 2 * s_attemptWindow ? [] : _attempts, [], at);
+        var age = (at - _attemptsSince).Duration();
+        if (age > s_attemptWindow || _attempts.Count == MaxAttempts)
+            (_earlierAttempts, _attempts, _attemptsSince) = (age > 2 * s_attemptWindow ? [] : _attempts, [], at);
         var attempt = (packet.Zone, packet.Connection, packet.SourcePort);
         return _attempts.Add(attempt) && !_earlierAttempts.Contains(attempt);
     }

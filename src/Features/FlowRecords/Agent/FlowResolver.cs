@@ -97,7 +97,7 @@ internal sealed class FlowResolver(NodeName node, ImmutableArray<Cidr> notMasque
         {
             foreach (var (key, lastSeen) in entries)
             {
-                if (now - lastSeen > s_natEntryLifetime)
+                if ((now - lastSeen).Duration() > s_natEntryLifetime)
                     entries.Remove(key);
             }
         }

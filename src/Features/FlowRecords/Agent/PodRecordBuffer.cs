@@ -16,7 +16,7 @@ internal sealed class PodRecordBuffer
         var stored = new Dictionary<PodInfo, DateTimeOffset>(_stored.Count, ReferenceEqualityComparer.Instance);
         foreach (var pod in pods.Where(pod => !pod.Addresses.IsEmpty || !pod.Networks.IsEmpty))
         {
-            if (!_stored.TryGetValue(pod, out var at) || now - at >= s_refreshInterval)
+            if (!_stored.TryGetValue(pod, out var at) || (now - at).Duration() >= s_refreshInterval)
             {
                 var record = new RecordedPod(pod.Namespace, pod.Name, pod.Labels, pod.Addresses, pod.Networks,
                     [.. pod.Ports.Select(port => new RecordedPort(port.Name, port.Port))], now, at = now);

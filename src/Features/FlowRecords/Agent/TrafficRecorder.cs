@@ -33,6 +33,9 @@ public interface ITrafficFile
 
     /// <summary>Stores what has been collected so far, without listing the open connections. The next periodic write is postponed.</summary>
     Task StoreAsync(CancellationToken cancellationToken);
+
+    /// <summary>Reports that the file could not be read. If it is damaged, the next write replaces it. Can be called on any thread.</summary>
+    void Report(JournalException failure);
 }
 
 /// <summary>A node's file of flow records at one moment. Can be used on any thread.</summary>
@@ -67,6 +70,7 @@ internal sealed class TrafficRecorder : IAgentPart, IStatusSource, IConnectionRe
     private readonly FlowResolver _resolver;
     private readonly TrafficStore _store;
     private readonly SemaphoreSlim _lock = new(1);
+    private readonly SourceShares _pendingShares = new(ConnectionSums.MaxKeys);
     private readonly PodRecordBuffer _pods = new();
     private readonly OutcomeHints _hints = new();
     private readonly LookupFailures _lookups;
@@ -98,7 +102,7 @@ internal sealed class TrafficRecorder : IAgentPart, IStatusSource, IConnectionRe
     public uint Sampling => _kernel.Sampling;
 
     public AgentStatus AddTo(AgentStatus status) => status.WithConditions(
-        (_collector.Fault ?? _store.Fault ?? _sockets.Fault) is { } fault ? $"flow records are incomplete: {fault}" : null,
+        (_collector.Fault ?? _store.Fault ?? _store.Warning ?? _sockets.Fault) is { } fault ? $"flow records are incomplete: {fault}" : null,
         Sampling > 1 ? $"flow records are estimated from 1 in {Sampling} conntrack events: raise --flow-records-rate for exact counts" : null);
 
     public async Task RunAsync(CancellationToken cancellationToken)
@@ -134,6 +138,8 @@ internal sealed class TrafficRecorder : IAgentPart, IStatusSource, IConnectionRe
         return StepAsync(isQuery: false, CancellationToken.None).WaitAsync(cancellationToken);
     }
 
+    public void Report(JournalException failure) => _store.Report(failure);
+
     public async Task<LiveRecords> CaptureAsync(CancellationToken cancellationToken)
     {
         var path = await FlushAsync(cancellationToken);
@@ -154,6 +160,7 @@ internal sealed class TrafficRecorder : IAgentPart, IStatusSource, IConnectionRe
         }
         catch (JournalException e)
         {
+            Report(e);
             return new ConnectionsResult(now, _node, null, fault ?? e.Message, 0, [], []);
         }
     }
@@ -223,7 +230,8 @@ internal sealed class TrafficRecorder : IAgentPart, IStatusSource, IConnectionRe
                 _seenOpen[OpenKey.Of(record.Flow)] = record.Last;
             // What follows a failure gets a record of its own, whose times show whether the failure comes and goes.
             var key = (record.Flow, _pending.TryGetValue((record.Flow, false), out var first) && LaterSuccesses.StartOf(first) < record.Last);
-            if (_pending.TryGetValue(key, out var earlier) || _pending.Count < ConnectionSums.MaxKeys)
+            var source = record.Flow.Source.Kind == TrafficEndKind.External ? SourceShares.External : record.Flow.Source.Address;
+            if (_pending.TryGetValue(key, out var earlier) || _pendingShares.TryTake(source))
                 _pending[key] = earlier?.Plus(record) ?? record;
             else
                 _sums.RecordLoss(TrafficLossKind.Flows, Math.Max(1, record.Counts.Connections));
@@ -236,13 +244,15 @@ internal sealed class TrafficRecorder : IAgentPart, IStatusSource, IConnectionRe
         var now = _time.GetUtcNow();
         // Hold back recent records without an endpoint: the next conntrack read may show which one the host chose.
         var pending = _pending.Values.Select(_resolver.WithoutTranslated).OfType<TrafficRecord>()
-            .ToLookup(record => isLast || record.Flow.HasEndpoint || record.Flow.Verdict == TrafficVerdict.Denied || now - record.First > 2 * s_idleInterval);
+            .ToLookup(record => isLast || record.Flow.HasEndpoint || record.Flow.Verdict == TrafficVerdict.Denied
+                || (now - record.First).Duration() > 2 * s_idleInterval);
         var (records, losses) = (await _namer.ResolveNamesAsync(_node, [.. pending[true]], cancellationToken), _sums.TakeLosses());
         _pending = pending[false].GroupBy(record => record.Flow).ToDictionary(flow => (flow.Key, false), flow => flow.Aggregate((a, b) => a.Plus(b)));
+        _pendingShares.Clear();
         foreach (var listener in _listeners)
             listener.Add(records, losses);
         _resolver.RemoveExpired(now);
-        foreach (var (closed, _) in _seenOpen.Where(seen => seen.Value < _collector.OldestDumpTime).ToList())
+        foreach (var (closed, _) in _seenOpen.Where(seen => seen.Value < _collector.OldestDumpTime || seen.Value > now).ToList())
             _seenOpen.Remove(closed);
         _open = [.. _seenOpen.Keys];
         _pods.Observe(_snapshot().PolicyPods, now);

@@ -27,6 +27,11 @@ internal sealed class TrafficRoutes(NodeOptions options, EventLoop loop, TimePro
                 result = result with { Records = result.Records.RemoveAll(record => !record.HasFailed) };
             await request.WriteAsync(result, TrafficJson.Default.TrafficResult);
         }
+        catch (JournalException e) when (e.IsDamage)
+        {
+            recorder.Report(e);
+            throw new AdminException(503, $"the file of flow records is damaged, and the agent replaces it: ask again ({e.Message})");
+        }
         finally
         {
             _queries.Release();

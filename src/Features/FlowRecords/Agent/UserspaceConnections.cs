@@ -20,32 +20,44 @@ internal sealed class UserspaceConnections(ConnectionSums sums, OutcomeHints hin
     private static readonly TimeSpan s_closedEntryLifetime = TimeSpan.FromSeconds(30);
 
     private readonly PendingAttempts _attempts = new(sums, hints);
+    private readonly PortReuse _reuse = new(time);
     private HashSet<long> _previousIds = [];
-    private DateTimeOffset? _dumpedAt;
+    private long? _dumpedAt;
+
+    /// <summary>The part of the time since the last dump that has been recorded as a gap.</summary>
+    private TimeSpan _gap;
+
+    /// <summary>From the last dump to this one, by the monotonic clock.</summary>
+    private TimeSpan _interval;
 
     /// <param name="isBaseline">True if the agent's previous run has counted these connections.</param>
     /// <returns>False if there are too many to list.</returns>
     /// <exception cref="UnixctlException">ovs-vswitchd does not answer.</exception>
     public async Task<bool> DumpAsync(string datapathType, bool isBaseline, CancellationToken cancellationToken)
     {
-        var now = time.GetUtcNow();
-        if (now - s_closedEntryLifetime > _dumpedAt)
+        var (now, timestamp) = (time.GetUtcNow(), time.GetTimestamp());
+        _interval = time.GetElapsedTime(_dumpedAt ?? timestamp, timestamp);
+        var missed = _interval - s_closedEntryLifetime - _gap;
+        if (missed > TimeSpan.Zero)
         {
-            sums.RecordLoss(TrafficLossKind.Gap, (long)Math.Ceiling((now - s_closedEntryLifetime - _dumpedAt.Value).TotalSeconds), _dumpedAt);
-            _dumpedAt = now - s_closedEntryLifetime;
+            sums.RecordLoss(TrafficLossKind.Gap, (long)Math.Ceiling(missed.TotalSeconds), now - s_closedEntryLifetime - missed);
+            _gap += missed;
         }
         var vswitchd = UnixctlClient.Find(runDirectory);
         var count = await ConntrackDump.CountAsync(vswitchd, datapathType, cancellationToken);
         if (count > ConntrackDump.MaxUserspaceEntries)
             return false;
         var present = new HashSet<long>(count ?? 0);
+        _reuse.BeginDump();
         if (count != 0)
         {
             await foreach (var entry in ConntrackDump.ReadDetailsAsync(vswitchd, datapathType, cancellationToken))
                 Count(entry, present, isBaseline, now);
         }
         _attempts.EndDump();
-        (_previousIds, _dumpedAt) = (present, now);
+        if (_reuse.EndDump() && !isBaseline)
+            sums.RecordLoss(TrafficLossKind.Events, 1, now - _interval, TrafficLossCause.PortReuse);
+        (_previousIds, _dumpedAt, _gap) = (present, timestamp, TimeSpan.Zero);
         return true;
     }
 
@@ -64,6 +76,7 @@ internal sealed class UserspaceConnections(ConnectionSums sums, OutcomeHints hin
             OriginalTarget = requested != target || c.TargetPort != entry.ResponderPort ? (requested, c.TargetPort) : null,
             Mark = entry.Mark,
         };
+        isNew |= _reuse.Observe(id, key, entry, isNew);
         if (isNew || isOpen || entry.Handshake == TcpHandshake.Pending)
             hints.Connections.Add(key, entry.SourcePort);
         if (isNew || isOpen)
@@ -71,7 +84,7 @@ internal sealed class UserspaceConnections(ConnectionSums sums, OutcomeHints hin
         // The time that an unreplied datagram's entry has left gives its age, which matters after a late dump. The time is rounded to seconds.
         var isUnreplied = c.Protocol is not (PortRange.Tcp or PortRange.Sctp) && entry.TimeoutSeconds > RepliedSeconds;
         var age = TimeSpan.FromSeconds(isUnreplied ? Math.Max(0, UnrepliedSeconds - 1 - (long)entry.TimeoutSeconds) : 0);
-        if (isNew && (c.Protocol == PortRange.Tcp || !(now - _dumpedAt > s_maxDecidableAge)))
+        if (isNew && (c.Protocol == PortRange.Tcp || _interval <= s_maxDecidableAge))
             _attempts.Begin((ulong)id, 1, now - age);
         RecordOutcome((ulong)id, key, entry, isBaseline, now);
     }

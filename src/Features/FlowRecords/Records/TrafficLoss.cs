@@ -7,10 +7,29 @@ namespace Fabric.FlowRecords;
 /// <param name="Count">Its unit depends on the kind.</param>
 public sealed record TrafficLoss(NodeName Node, TrafficLossKind Kind, DateTimeOffset First, DateTimeOffset Last, long Count)
 {
-    public TrafficLoss Plus(TrafficLoss other) => new(Node, Kind, other.First < First ? other.First : First, other.Last > Last ? other.Last : Last,
-        Kind == TrafficLossKind.Sampled ? Math.Max(Count, other.Count) : Count + other.Count);
+    /// <summary>Refines the kind. It is a property of its own, because the previous release can't read further kinds.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public TrafficLossCause Cause { get; init; }
 
-    public string Description => $"{Node} " + Kind switch
+    /// <summary>False if only counts, or only attempts that were denied or failed, are missing.</summary>
+    [JsonIgnore]
+    public bool MayHideConnections => Kind != TrafficLossKind.Denied && Cause != TrafficLossCause.PortReuse;
+
+    public TrafficLoss Plus(TrafficLoss other) => this with
+    {
+        First = other.First < First ? other.First : First, Last = other.Last > Last ? other.Last : Last,
+        Count = Kind == TrafficLossKind.Sampled ? Math.Max(Count, other.Count) : Count + other.Count,
+    };
+
+    public string Description => $"{Node} " + Cause switch
+    {
+        TrafficLossCause.None => KindDescription,
+        TrafficLossCause.Size => $"deleted {Count} records of its busiest clients{(MayHideConnections ? "" : "' failed attempts")}, above --flow-records-size",
+        TrafficLossCause.Damage => "lost its records, because their file was damaged, emptied or deleted",
+        TrafficLossCause.PortReuse => "counted too few connections of a client that reused its source ports quickly",
+    };
+
+    private string KindDescription => Kind switch
     {
         TrafficLossKind.Sampled => $"sampled up to 1 in {Count} conntrack events, above --flow-records-rate; its counts are estimates",
         TrafficLossKind.Events => $"lost {Count} conntrack events in a burst",
@@ -43,4 +62,24 @@ public enum TrafficLossKind
     /// <summary>The agent was down, or could not read the connections.</summary>
     [JsonStringEnumMemberName("gap")]
     Gap = 6,
+}
+
+/// <summary>The numbers are stored, so they must not change.</summary>
+[JsonConverter(typeof(JsonStringEnumConverter<TrafficLossCause>))]
+public enum TrafficLossCause
+{
+    [JsonStringEnumMemberName("none")]
+    None = 0,
+
+    /// <summary>The file was full.</summary>
+    [JsonStringEnumMemberName("size")]
+    Size = 1,
+
+    /// <summary>The file was damaged, emptied or deleted.</summary>
+    [JsonStringEnumMemberName("damage")]
+    Damage = 2,
+
+    /// <summary>The userspace datapath's conntrack entries did not tell connections apart.</summary>
+    [JsonStringEnumMemberName("portReuse")]
+    PortReuse = 3,
 }

@@ -16,7 +16,7 @@ public sealed record TrafficQuery(DateTimeOffset Since, DateTimeOffset? Until, T
     public int Limit { get; init; } = DefaultLimit;
 
     /// <summary>A further condition, for a reader in the same process. The limit counts only the flows that meet it.</summary>
-    public Predicate<TrafficFlow>? Where { get; init; }
+    public Predicate<TrafficRecord>? Where { get; init; }
 
     /// <summary>Whether to fill in <see cref="TrafficResult.Denials"/>.</summary>
     public bool IncludeDenials { get; init; }

@@ -23,7 +23,9 @@ public sealed class LaterSuccesses
     /// <summary>Call it with all records of a batch before <see cref="Find"/>: a failure and a success may belong to different flows of a Service.</summary>
     public void Observe(TrafficRecord record)
     {
-        if (TrafficFile.Floor(record.Last.ToUnixTimeSeconds(), TrafficFile.Minute) is var minute && minute > _minute)
+        var minute = TrafficFile.Floor(record.Last.ToUnixTimeSeconds(), TrafficFile.Minute);
+        var hasClockStepped = minute < _minute - TrafficFile.Hour;
+        if (minute > _minute || hasClockStepped)
         {
             _minute = minute;
             _firstFailures.Clear();

@@ -12,9 +12,6 @@ public static class TrafficFile
     /// <summary>The bucket widths of the sums, in seconds.</summary>
     internal const long Minute = 60, Hour = 3600;
 
-    /// <summary>The <c>kind</c> of the <c>note</c> rows that count a minute's denied connections. Other kinds describe unrecorded traffic.</summary>
-    internal const int DenialsKind = 0;
-
     /// <summary>SQLite's <c>application_id</c> for this file: "FABT" in ASCII.</summary>
     private const int ApplicationId = 0x4641_4254;
 
@@ -75,6 +72,21 @@ public static class TrafficFile
     internal static bool Has(SqliteConnection connection, TrafficTable table) =>
         connection.Query($"SELECT count(*) FROM sqlite_schema WHERE name = '{table.Name}'") > 0;
 
+    internal static void InWriteTransaction(this SqliteConnection connection, Action work)
+    {
+        connection.Execute("BEGIN IMMEDIATE");
+        try
+        {
+            work();
+            connection.Execute("COMMIT");
+        }
+        catch
+        {
+            connection.Rollback();
+            throw;
+        }
+    }
+
     private static void Prepare(SqliteConnection connection)
     {
         if (connection.Query("SELECT count(*) FROM sqlite_schema") == 0)
@@ -93,6 +105,7 @@ public static class TrafficFile
             """);
         connection.Execute("CREATE TABLE IF NOT EXISTS pod(name TEXT PRIMARY KEY, first INTEGER, last INTEGER, json TEXT NOT NULL) WITHOUT ROWID");
         connection.Execute(TcpTable.Create);
+        connection.Execute("CREATE TABLE IF NOT EXISTS clock(id INTEGER PRIMARY KEY, trusted INTEGER NOT NULL)");
         connection.Execute("PRAGMA synchronous = NORMAL");
         connection.Execute("PRAGMA journal_size_limit = 4194304");
     }

@@ -30,11 +30,11 @@ public static class TrafficReader
                 break;
             omitted--;
             if (flow.Bind(1, id).Step() && Decode(flow.Utf8(0), StoredTrafficJson.Default.TrafficFlow, path) is var found && query.Filter.MayMatch(found)
-                && query.Where?.Invoke(found) != false)
-                records.Add(sum.ToRecord(node, found));
+                && sum.ToRecord(node, found) is var record && query.Where?.Invoke(record) != false)
+                records.Add(record);
             flow.Reset();
         }
-        var (losses, denials) = ReadLossesAndDenials(connection, node, since, until);
+        var (losses, denials) = TrafficNotes.Read(connection, node, since, until);
         return new TrafficResult(node, records.ToImmutable(), omitted, losses, query.IncludeDenials ? denials : []);
     }
 
@@ -105,24 +105,6 @@ public static class TrafficReader
         }
     }
 
-    /// <summary>Reads the <c>note</c> table: the traffic that could not be recorded (losses), and each minute's denied connections.</summary>
-    private static (ImmutableArray<TrafficLoss>, ImmutableArray<DeniedMinute>) ReadLossesAndDenials(
-        SqliteConnection connection, NodeName node, long since, long until)
-    {
-        using var select = connection.PrepareOnce("SELECT kind, first, last, count FROM note WHERE start >= ?1 AND last >= ?2 AND first <= ?3");
-        select.Bind(1, Floor(since / 1000, Minute)).Bind(2, since).Bind(3, until);
-        var (losses, denials) = (new SortedDictionary<TrafficLossKind, TrafficLoss>(), ImmutableArray.CreateBuilder<DeniedMinute>());
-        while (select.Step())
-        {
-            var loss = new TrafficLoss(node, (TrafficLossKind)select.Int64(0), FromUnixMs(select.Int64(1)), FromUnixMs(select.Int64(2)), select.Int64(3));
-            if ((int)loss.Kind == DenialsKind)
-                denials.Add(new DeniedMinute(loss.Last, loss.Count));
-            else if (Enum.IsDefined(loss.Kind))
-                losses[loss.Kind] = losses.TryGetValue(loss.Kind, out var earlier) ? earlier.Plus(loss) : loss;
-        }
-        return ([.. losses.Values], denials.ToImmutable());
-    }
-
     internal static T Decode<T>(ReadOnlySpan<byte> json, JsonTypeInfo<T> type, string path)
     {
         try
@@ -131,11 +113,14 @@ public static class TrafficReader
         }
         catch (JsonException e)
         {
-            throw new JournalException($"read {path}", $"a record is damaged; delete the file: {e.Message}", isTransient: false, e) { IsDamage = true };
+            throw new JournalException($"read {path}", $"a record is damaged: {e.Message}", isTransient: false, e) { IsDamage = true };
         }
     }
 
-    internal static DateTimeOffset FromUnixMs(long milliseconds) => DateTimeOffset.FromUnixTimeMilliseconds(milliseconds);
+    internal static DateTimeOffset FromUnixMs(long milliseconds) =>
+        milliseconds >= DateTimeOffset.MinValue.ToUnixTimeMilliseconds() && milliseconds <= DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()
+            ? DateTimeOffset.FromUnixTimeMilliseconds(milliseconds)
+            : throw new JournalException($"read {Name}", "a time is damaged", isTransient: false) { IsDamage = true };
 
     private readonly record struct FlowSum(long First, long Last, long Event, TrafficCounts Counts, TrafficOutcomes Outcomes, TcpStatistics? Tcp)
     {

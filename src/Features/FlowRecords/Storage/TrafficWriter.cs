@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Fabric.Actors;
+using Fabric.Messages;
 using Fabric.Policy;
 using static Fabric.FlowRecords.TrafficFile;
 
@@ -10,7 +11,8 @@ namespace Fabric.FlowRecords;
 public sealed class TrafficWriter : IDisposable
 {
     private readonly SqliteConnection _connection;
-    private readonly SqliteStatement _flow, _total, _outcome, _tcp, _note, _pod, _recorded;
+    private readonly SqliteStatement _flow, _total, _outcome, _tcp, _pod, _recorded;
+    private readonly TrafficNotes _notes;
     private readonly LaterSuccesses _laterSuccesses = new();
 
     private TrafficWriter(SqliteConnection connection)
@@ -26,17 +28,19 @@ public sealed class TrafficWriter : IDisposable
             INSERT INTO outcome VALUES(?1, ?2, ?3, ?4, ?5, ?6, ?7) ON CONFLICT DO UPDATE SET first = min(first, ?5), last = max(last, ?6), count = count + ?7
             """);
         _tcp = connection.Prepare(TcpTable.Add);
-        _note = connection.Prepare($"""
-            INSERT INTO note VALUES(?1, ?2, ?3, ?4, ?5) ON CONFLICT DO UPDATE SET
-              first = min(first, ?3), last = max(last, ?4), count = iif(kind = {(int)TrafficLossKind.Sampled}, max(count, ?5), count + ?5)
-            """);
+        _notes = new TrafficNotes(connection);
         _pod = connection.Prepare("INSERT INTO pod VALUES(?1, ?2, ?3, ?4) ON CONFLICT DO UPDATE SET first = min(first, ?2), last = ?3, json = ?4");
         _recorded = connection.Prepare("UPDATE meta SET recorded_until = ?1");
     }
 
     /// <summary>The time of the last write; null for a new file.</summary>
-    public DateTimeOffset? RecordedUntil =>
-        _connection.Query("SELECT recorded_until FROM meta") is > 0 and var time ? DateTimeOffset.FromUnixTimeMilliseconds(time) : null;
+    public DateTimeOffset? RecordedUntil => QueryTime("SELECT recorded_until FROM meta");
+
+    /// <summary>The last <see cref="RetentionTime.Trusted"/> time; null for a new file.</summary>
+    public DateTimeOffset? TrustedTime => QueryTime("SELECT trusted FROM clock") ?? RecordedUntil;
+
+    /// <summary>Whether the file was deleted or replaced since it was opened.</summary>
+    public bool HasMoved => _connection.HasMoved;
 
     private long UsedBytes => (_connection.Query("PRAGMA page_count") - _connection.Query("PRAGMA freelist_count")) * _connection.Query("PRAGMA page_size");
 
@@ -58,39 +62,89 @@ public sealed class TrafficWriter : IDisposable
     /// <param name="losses">The time ranges in which the records are incomplete or estimated.</param>
     /// <param name="pods">The node's own pods, with all properties that policies can select on.</param>
     public void Write(IEnumerable<TrafficRecord> records, IEnumerable<TrafficLoss> losses, DateTimeOffset now, params IEnumerable<RecordedPod> pods) =>
-        InTransaction(() =>
+        _connection.InWriteTransaction(() =>
     {
         foreach (var pod in pods)
         {
             _pod.Bind(1, RecordedConnections.KeyOf(pod)).Bind(2, pod.First.ToUnixTimeMilliseconds()).Bind(3, pod.Last.ToUnixTimeMilliseconds())
                 .BindPinned(4, JsonSerializer.SerializeToUtf8Bytes(pod, PolicyResultJson.Default.RecordedPod)).Run();
         }
-        var batch = records.ToList();
-            batch.ForEach(_laterSuccesses.Observe);
-            batch.ForEach(Add);
-        foreach (var loss in losses)
-            InsertNote((int)loss.Kind, loss.First, loss.Last, loss.Count);
+        Add([.. records], losses);
         _recorded.Bind(1, now.ToUnixTimeMilliseconds()).Run();
     });
 
-    /// <summary>Deletes expired records. If the file is still too large, it deletes the oldest minutes, and only then the oldest hours.</summary>
-    public void Trim(Retention retention, DateTimeOffset now)
+    /// <summary>Deletes expired records. If the file is still too large, it deletes the oldest minutes, and only then the largest clients' sums.</summary>
+    public void Trim(Retention retention, RetentionTime now)
     {
-        var thisHour = Floor(now.ToUnixTimeSeconds(), Hour);
-        var cutoff = Floor(now.ToUnixTimeSeconds() - (long)retention.Age.TotalSeconds, Hour);
+        var cutoff = Floor(now.Earliest.ToUnixTimeSeconds() - (long)retention.Age.TotalSeconds, Hour);
         if (OldestBucket(Hour) < cutoff || _connection.Query("SELECT min(start) FROM note") is > 0 and var note && note < cutoff
             || _connection.Query("SELECT min(last) FROM pod") is > 0 and var pod && pod < cutoff * 1000)
             DeleteBefore(cutoff, includeHours: true);
-        while (UsedBytes > retention.SizeBytes && OldestBucket(Hour) is { } hour)
+        var thisHour = Floor(now.Wall.ToUnixTimeSeconds(), Hour);
+        while (UsedBytes > retention.SizeBytes && OldestBucket(Minute) is { } minute && minute < thisHour)
+            DeleteBefore(Floor(minute, Hour) + Hour, includeHours: false);
+        TrafficEviction? eviction = null;
+        while (UsedBytes > retention.SizeBytes && (eviction ??= new TrafficEviction(_connection, _notes)).EvictRound())
         {
-            if (OldestBucket(Minute) is { } minute && minute < thisHour)
-                DeleteBefore(Floor(minute, Hour) + Hour, includeHours: false);
-            else
-                DeleteBefore(hour + Hour, includeHours: true);
         }
     }
 
+    /// <summary>Stores the trusted time, and moves what was recorded while the clock was ahead to the present. Every query would include it otherwise.</summary>
+    public void Settle(NodeName node, RetentionTime now)
+    {
+        _connection.Execute($"INSERT OR REPLACE INTO clock VALUES(0, {now.Trusted.ToUnixTimeMilliseconds()})");
+        var future = Floor((now.Wall + RetentionClock.Tolerance).ToUnixTimeSeconds(), Hour) + Hour;
+        var newest = Math.Max(_connection.Query($"SELECT max(start) FROM total WHERE width = {Hour}"), _connection.Query("SELECT max(start) FROM note"));
+        // If the clock is behind, the later records are right.
+        if (newest < future || now.Wall < now.Trusted)
+            return;
+        var query = new TrafficQuery(DateTimeOffset.FromUnixTimeSeconds(future), null, TrafficFilter.All) { Limit = int.MaxValue };
+        var misdated = TrafficReader.Read(_connection.Path, node, query, CancellationToken.None);
+        _connection.InWriteTransaction(() =>
+        {
+            foreach (var table in TrafficTable.OfFlows.Append(TrafficTable.MinuteCounts))
+                _connection.Execute($"DELETE FROM {table.Name} WHERE start >= {future}");
+            var milliseconds = now.Wall.ToUnixTimeMilliseconds();
+            _connection.Execute($"UPDATE pod SET first = min(first, {milliseconds}), last = {milliseconds} WHERE last > {milliseconds}");
+            _connection.Execute($"UPDATE flow SET hour = {future} WHERE hour > {future}");
+            _connection.Execute($"UPDATE meta SET minutes_from = min(minutes_from, {future})");
+            Add([.. misdated.Records.Select(record => EndedAt(record, now.Wall))], misdated.Losses.Select(loss => EndedAt(loss, now.Wall)));
+        });
+    }
+
     public void Dispose() => _connection.Dispose();
+
+    private static TrafficRecord EndedAt(TrafficRecord record, DateTimeOffset now)
+    {
+        var outcomes = record.Outcomes.Entries().Select(entry => TrafficOutcomes.Of(entry.Outcome, Ended(entry.Attempts)));
+        return record with
+        {
+            First = Earlier(record.First, now), Last = now, Outcomes = outcomes.Aggregate(default(TrafficOutcomes), (sum, next) => sum.Plus(next)),
+            Tcp = record.Tcp is { Replies: { } replies } tcp ? tcp with { Replies = Ended(replies) } : record.Tcp,
+        };
+
+        OutcomeCount Ended(OutcomeCount count) => new(count.Count, Earlier(count.First, now), Earlier(count.Last, now));
+    }
+
+    private static TrafficLoss EndedAt(TrafficLoss loss, DateTimeOffset now)
+    {
+        var first = Earlier(loss.First, now);
+        // A gap that spans the step has counted it as time.
+        var spansStep = loss.Kind == TrafficLossKind.Gap && first < now;
+        return loss with { First = first, Last = now, Count = spansStep ? (long)Math.Ceiling((now - first).TotalSeconds) : loss.Count };
+    }
+
+    private static DateTimeOffset Earlier(DateTimeOffset one, DateTimeOffset other) => one < other ? one : other;
+
+    private DateTimeOffset? QueryTime(string sql) => _connection.Query(sql) is > 0 and var time ? TrafficReader.FromUnixMs(time) : null;
+
+    private void Add(List<TrafficRecord> records, IEnumerable<TrafficLoss> losses)
+    {
+        records.ForEach(_laterSuccesses.Observe);
+        records.ForEach(Add);
+        foreach (var loss in losses)
+            _notes.Add(loss.Kind, loss.Cause, loss.First, loss.Last, loss.Count);
+    }
 
     private void Add(TrafficRecord record)
     {
@@ -113,12 +167,8 @@ public sealed class TrafficWriter : IDisposable
             }
         }
         if (record.Flow.Verdict == TrafficVerdict.Denied)
-            InsertNote(DenialsKind, record.First, record.Last, counts.Connections);
+            _notes.AddDenials(record);
     }
-
-    /// <summary>Adds to a note: a per-minute count of denied connections, or of one kind of recording loss.</summary>
-    private void InsertNote(int kind, DateTimeOffset first, DateTimeOffset last, long count) => _note.Bind(1, Floor(last.ToUnixTimeSeconds(), Minute))
-        .Bind(2, kind).Bind(3, first.ToUnixTimeMilliseconds()).Bind(4, last.ToUnixTimeMilliseconds()).Bind(5, count).Run();
 
     private long? OldestBucket(long width)
     {
@@ -128,7 +178,7 @@ public sealed class TrafficWriter : IDisposable
 
     private void DeleteBefore(long hour, bool includeHours)
     {
-        InTransaction(() =>
+        _connection.InWriteTransaction(() =>
         {
             foreach (var table in TrafficTable.OfFlows)
                 Run($"DELETE FROM {table.Name} WHERE width = {Minute} AND start < ?1");
@@ -147,21 +197,6 @@ public sealed class TrafficWriter : IDisposable
         {
             using var statement = _connection.PrepareOnce(sql);
             statement.Bind(1, hour).Run();
-        }
-    }
-
-    private void InTransaction(Action work)
-    {
-        _connection.Execute("BEGIN IMMEDIATE");
-        try
-        {
-            work();
-            _connection.Execute("COMMIT");
-        }
-        catch
-        {
-            _connection.Rollback();
-            throw;
         }
     }
 }

@@ -15,7 +15,7 @@ public static class RequestReader
     public static NodeRequests Read(
         string path, NodeName node, RequestQuery query, DateTimeOffset now, Func<TrafficFlow, bool> isOpen, DnsIndex? dns, CancellationToken cancellationToken)
     {
-        var wanted = new TrafficQuery(query.Since, null, TrafficFilter.All) { Limit = TrafficQuery.MaxLimit, Where = flow => IsWanted(flow, query) };
+        var wanted = new TrafficQuery(query.Since, null, TrafficFilter.All) { Limit = TrafficQuery.MaxLimit, Where = record => IsWanted(record, query) };
         var traffic = TrafficReader.Read(path, node, wanted, cancellationToken);
         var (pods, start) = TrafficReader.ReadPods(path, query.Since);
         return Reduce(traffic, pods, start ?? now, query, isOpen, dns);
@@ -26,7 +26,7 @@ public static class RequestReader
     public static NodeRequests Reduce(
         TrafficResult traffic, IReadOnlyCollection<RecordedPod> stored, DateTimeOffset start, RequestQuery query, Func<TrafficFlow, bool> isOpen, DnsIndex? dns)
     {
-        var records = traffic.Records.Where(record => IsWanted(record.Flow, query) && !(query.IsByWorkload && NeverSucceeded(record))).ToImmutableArray();
+        var records = traffic.Records.Where(record => IsWanted(record, query)).ToImmutableArray();
         var requests = records.GroupBy(record => WithoutDetails(record.Flow), (flow, same) => RequestOf(flow, [.. same], isOpen, dns));
         if (query.IsByWorkload)
             requests = requests.GroupBy(WorkloadKeyOf, (_, same) => Merge([.. same]));
@@ -42,8 +42,11 @@ public static class RequestReader
         && !(pod.StartsWith($"{workload}-", StringComparison.Ordinal) && pod.Length - workload.Length <= "-9999".Length
             && !pod.AsSpan(workload.Length + 1).ContainsAnyExceptInRange('0', '9'));
 
-    private static bool IsWanted(TrafficFlow flow, RequestQuery query)
+    private static bool IsWanted(TrafficRecord record, RequestQuery query)
     {
+        if (query.IsByWorkload && NeverSucceeded(record))
+            return false;
+        var flow = record.Flow;
         var hasPod = flow.Source.Kind == TrafficEndKind.Pod || flow.Target.Kind == TrafficEndKind.Pod || flow.Network is not null;
         // No change keeps a node from its own pods, which the kubelet probes, or a pod from itself.
         var isUnaffected = flow.Service is null && (!hasPod || flow.IsPolicyExempt && flow.Target.Kind == TrafficEndKind.Pod);

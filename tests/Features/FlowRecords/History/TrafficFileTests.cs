@@ -101,7 +101,7 @@ public sealed class TrafficFileTests : IDisposable
     {
         Write([Record(Direct, 1), Record(Direct, 2, at: Noon.AddDays(2))]);
         using (var writer = TrafficWriter.Open(File))
-            writer.Trim(new Retention(TimeSpan.FromDays(1), long.MaxValue), Noon.AddDays(2));
+            writer.Trim(new Retention(TimeSpan.FromDays(1), long.MaxValue), new RetentionTime(Noon.AddDays(2), Noon.AddDays(2)));
         Assert.Equal(2, Assert.Single(Read(Noon).Records).Counts.Connections);
     }
 
@@ -113,7 +113,7 @@ public sealed class TrafficFileTests : IDisposable
             select Record(Direct with { Port = (ushort)port }, at: Noon.AddMinutes(minute))]);
         Assert.True(new FileInfo(File).Length > 2 * Limit);
         using (var writer = TrafficWriter.Open(File))
-            writer.Trim(new Retention(TimeSpan.FromDays(7), Limit), Noon.AddMinutes(599));
+            writer.Trim(new Retention(TimeSpan.FromDays(7), Limit), new RetentionTime(Noon.AddMinutes(599), Noon.AddMinutes(599)));
 
         Assert.InRange(new FileInfo(File).Length, Limit / 4, Limit);
         Assert.Equal(60_000, Read(Noon).Records.Sum(r => r.Counts.Connections));

@@ -43,6 +43,18 @@ public sealed class ConnectionCountTests
     }
 
     [Fact]
+    public void A_scanning_pod_leaves_the_others_their_flows_outcomes_and_external_addresses()
+    {
+        for (var target = 0u; target < 40_000; target++)
+            _sums.Add(new ConnectionKey(0, 6, Web.Address, IpAddress.V4(0xc612_0000 + target), (ushort)target), new TrafficCounts(1), Noon);
+        var other = new ConnectionKey(0, 6, Db.Address, IpAddress.Parse("192.0.2.1"), 443);
+        _sums.Add(other, new TrafficCounts(1), Noon);
+        _sums.Add(other, TrafficOutcome.Established, 1, Noon);
+
+        Assert.Equal([other, other with { Outcome = TrafficOutcome.Established }], _sums.Drain().Keys.Where(key => key.Source == Db.Address));
+    }
+
+    [Fact]
     public async Task A_repeated_SYN_is_no_new_attempt_and_the_meters_drops_are_a_loss()
     {
         ulong dropped = 500;

@@ -53,6 +53,7 @@ internal sealed class RecordCollector(
         }
         catch (JournalException e)
         {
+            traffic.Report(e);
             return NodeRequests.None(Node, time.GetUtcNow(), live.Fault ?? e.Message);
         }
     }

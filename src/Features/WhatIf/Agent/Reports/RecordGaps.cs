@@ -33,7 +33,7 @@ internal sealed class RecordGaps(Scenario scenario, ClusterRecords records, Date
         .. records.Nodes.Where(BeginsLate).Select(node => new MissingRecords(node.Node, $"it has older pods, but records only since {Format(node.Since)}")),
         .. from node in records.Nodes
            from loss in node.Losses
-           where loss.Kind != TrafficLossKind.Denied
+           where loss.MayHideConnections
            select new MissingRecords(node.Node, $"it {loss.Description[(loss.Node.Value.Length + 1)..]}, last at {Format(loss.Last)}",
                GapSeconds: loss.Kind == TrafficLossKind.Gap ? loss.Count : null),
     ];
