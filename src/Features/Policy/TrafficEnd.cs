@@ -22,6 +22,10 @@ public sealed record TrafficEnd(IpAddress Address, TrafficEndKind Kind, NodeName
     [Redact(Sensitive.Selector)]
     public string? Labels { get; init; }
 
+    /// <summary>The Pod's creation time, if it is known. It tells the pods of two namespaces with one name apart.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public DateTimeOffset? Created { get; init; }
+
     /// <summary>For a target, the name that the source had resolved to its address, or to its Service's.</summary>
     [Redact(Sensitive.Domain)]
     public string? Domain { get; init; }

@@ -23,6 +23,10 @@ public sealed record ConnectionEnd(NodeName? Node, string? Pod, ImmutableArray<I
     /// <summary>NAMESPACE/NAME of the hostNetwork pod that it stands for.</summary>
     public string? HostPod { get; init; }
 
+    /// <inheritdoc cref="TrafficEnd.Created"/>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public DateTimeOffset? Created { get; init; }
+
     /// <summary>A hostNetwork pod is found by its name, but rules and flow records know it only as its node.</summary>
     public ConnectionEnd AsSeenByRules() => IsHost && Pod is not null ? this with { Pod = null, HostPod = Pod } : this;
 

@@ -26,7 +26,7 @@ internal static class NodeEvidenceReader
     public static async Task<PodList> ReadPodsAsync(string journal, EvidenceQuery query, CancellationToken cancellationToken)
     {
         await using var history = await NodeHistory.OpenAsync(journal, cancellationToken);
-        var pods = await ReplayPodsAsync(history, query, cancellationToken);
+        var pods = WithCreationTimes(await ReplayPodsAsync(history, query, cancellationToken), ReadLabels(journal, query));
         var excerpt = await JournalExcerpt.ReadAsync(EvidenceJournal.Instance, journal, query.Since, query.Until, cancellationToken);
         var hostPods = PodStateReader.HostPods(excerpt, query).Where(pod => IsWanted(pod.Name)).ToList();
         var state = hostPods.Count == 0 ? null : (await history.StateAtAsync(at: null, cancellationToken)).State;
@@ -54,7 +54,8 @@ internal static class NodeEvidenceReader
         var excerpt = await ReadExcerptAsync(journal, query, cancellationToken);
         var events = excerpt.Events.Select(e => (EvidenceRecorded)e.Event).ToList();
         var faults = await ReadFaultsAsync(history, excerpt, query, cancellationToken);
-        return new NodeEvidence(await ReplayPodsAsync(history, query, cancellationToken), ReadLabels(journal, query), [.. faults],
+        var labeled = ReadLabels(journal, query);
+        return new NodeEvidence(WithCreationTimes(await ReplayPodsAsync(history, query, cancellationToken), labeled), labeled, [.. faults],
             [.. events.SelectMany(e => e.Changes)], [.. events.SelectMany(e => e.Scans)],
             excerpt.DroppedUntil is { } first ? [$"its probes and changes before {Rfc3339TimeConverter.Text(first)} are no longer kept"] : [])
         {
@@ -167,6 +168,12 @@ internal static class NodeEvidenceReader
             // Missing flow records are reported with the attempts.
             return [];
         }
+    }
+
+    private static ImmutableArray<ConnectionEnd> WithCreationTimes(ImmutableArray<ConnectionEnd> pods, ImmutableArray<RecordedPod> recorded)
+    {
+        var byName = recorded.ToLookup(pod => (string?)$"{pod.Namespace}/{pod.Name}");
+        return [.. pods.Select(pod => pod with { Created = byName[pod.Pod].FirstOrDefault(same => same.Addresses.Any(pod.Addresses.Contains))?.Created })];
     }
 
     private static async Task<ImmutableArray<ConnectionEnd>> ReplayPodsAsync(NodeHistory history, EvidenceQuery query, CancellationToken cancellationToken)

@@ -49,7 +49,7 @@ internal sealed class TeamEvidence(TeamScope team, TeamPeers contacts)
     private ImmutableArray<ConnectionEnd> FilterPods(ImmutableArray<ConnectionEnd> pods, EvidenceQuery query)
     {
         // A pod that predates the namespace belongs to an earlier namespace with the same name.
-        var teamPods = pods.Where(pod => team.Owns(pod.Pod) && (pod.Period.From >= team.Since || query.Since > team.Since));
+        var teamPods = pods.Where(pod => team.Owns(pod.Pod) && !(pod.Created < team.Since) && (pod.Period.From >= team.Since || query.Since > team.Since));
         var peers = from pod in pods
                     where pod.Pod is not null && !team.Owns(pod.Pod)
                     let addresses = pod.Addresses.RemoveAll(address => !contacts.HasPod(pod, address))
@@ -62,11 +62,14 @@ internal sealed class TeamEvidence(TeamScope team, TeamPeers contacts)
     {
         var pods = FilterPods(node.Pods, query);
         var scans = node.Scans.Where(scan => IsOfTeamPod(scan.Pod, scan.At));
-        return new NodeEvidence(pods, [.. node.LabeledPods.Where(pod => pod.Namespace == team.Namespace && pod.Last >= team.Since)], node.Faults,
-            FilterChanges(node.Changes), [.. scans], node.Gaps)
+        var isEarlier = node.LabeledPods.Where(pod => pod.Namespace == team.Namespace && pod.Last >= team.Since).ToLookup(pod => pod.Created < team.Since);
+        // A pod that was deleted by force may outlast its namespace, on a node that is cut off.
+        var earlierNames = isEarlier[true].Select(pod => pod.Name).Except(isEarlier[false].Select(pod => pod.Name)).ToHashSet();
+        var changes = node.Changes.RemoveAll(change => earlierNames.Any(name => change.Object == $"Pod {team.Namespace}/{name}"));
+        return new NodeEvidence(pods, [.. isEarlier[false]], node.Faults, FilterChanges(changes), [.. scans], node.Gaps)
         {
-            PodStates = [.. node.PodStates.Where(pod => pod.Namespace == team.Namespace && pod.At >= team.Since)], Lags = node.Lags,
-            RouteConflicts = node.RouteConflicts,
+            PodStates = [.. node.PodStates.Where(pod => pod.Namespace == team.Namespace && pod.At >= team.Since && !earlierNames.Contains(pod.Name))],
+            Lags = node.Lags, RouteConflicts = node.RouteConflicts,
             Errors = [.. node.Errors.Where(error => error.First >= team.Since
                 && (IsOfTeamPod(error.Address, error.Last) || error is { Address: null, Kind: NetworkErrorKind.NoSockets }))],
         };

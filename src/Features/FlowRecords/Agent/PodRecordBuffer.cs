@@ -11,15 +11,19 @@ internal sealed class PodRecordBuffer
     private Dictionary<PodInfo, DateTimeOffset> _stored = new(ReferenceEqualityComparer.Instance);
     private Dictionary<string, RecordedPod> _pending = [];
 
-    public void Observe(IEnumerable<PodInfo> pods, DateTimeOffset now)
+    public void Observe(NodeSnapshot snapshot, DateTimeOffset now)
     {
         var stored = new Dictionary<PodInfo, DateTimeOffset>(_stored.Count, ReferenceEqualityComparer.Instance);
-        foreach (var pod in pods.Where(pod => !pod.Addresses.IsEmpty || !pod.Networks.IsEmpty))
+        foreach (var pod in snapshot.PolicyPods.Where(pod => !pod.Addresses.IsEmpty || !pod.Networks.IsEmpty))
         {
             if (!_stored.TryGetValue(pod, out var at) || (now - at).Duration() >= s_refreshInterval)
             {
+                var end = pod.Addresses.IsEmpty ? null : snapshot.Pods.GetValueOrDefault((null, pod.Addresses[0]));
                 var record = new RecordedPod(pod.Namespace, pod.Name, pod.Labels, pod.Addresses, pod.Networks,
-                    [.. pod.Ports.Select(port => new RecordedPort(port.Name, port.Port))], now, at = now);
+                    [.. pod.Ports.Select(port => new RecordedPort(port.Name, port.Port))], now, at = now)
+                {
+                    Created = end?.Pod == pod.Name ? end.Created : null,
+                };
                 _pending[RecordedConnections.KeyOf(record)] = record;
             }
             stored[pod] = at;

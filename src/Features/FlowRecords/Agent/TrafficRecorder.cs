@@ -220,7 +220,7 @@ internal sealed class TrafficRecorder : IAgentPart, IStatusSource, IConnectionRe
 
     private void Resolve(NodeSnapshot snapshot)
     {
-        _pods.Observe(snapshot.PolicyPods, _time.GetUtcNow());
+        _pods.Observe(snapshot, _time.GetUtcNow());
         // Several keys may be one flow, and their connections were open at the same time.
         var records = _resolver.Resolve(_sums.Drain(), snapshot).GroupBy(r => r.Flow)
             .Select(group => group.Aggregate((a, b) => a.Plus(b) with { Counts = a.Counts.PlusConcurrent(b.Counts) }));
@@ -255,7 +255,7 @@ internal sealed class TrafficRecorder : IAgentPart, IStatusSource, IConnectionRe
         foreach (var (closed, _) in _seenOpen.Where(seen => seen.Value < _collector.OldestDumpTime || seen.Value > now).ToList())
             _seenOpen.Remove(closed);
         _open = [.. _seenOpen.Keys];
-        _pods.Observe(_snapshot().PolicyPods, now);
+        _pods.Observe(_snapshot(), now);
         var pods = _pods.TakePending();
         await Task.Run(() => _store.Write(records, losses, isLast, pods), CancellationToken.None);
     }

@@ -15,7 +15,7 @@ public sealed class TeamFlows(TeamScope team)
 
     /// <summary>Whether the flow is from or to the team's pods or Services. A failed DNS lookup is visible only to its client's team.</summary>
     public bool Includes(TrafficFlow flow) =>
-        IsInTeamNamespace(flow.Source) || flow.Lookup is null && (IsInTeamNamespace(flow.Target) || team.Owns(flow.Service?.Name));
+        IsInTeamNamespace(flow.Source) || flow.Lookup is null && (IsInTeamNamespace(flow.Target) || IsToTeamService(flow));
 
     /// <summary>Whether the team may see the record. Records of an earlier, deleted namespace with the same name are excluded.</summary>
     public bool Includes(TrafficRecord record) => Includes(record.Flow) && record.First >= team.Since
@@ -43,13 +43,18 @@ public sealed class TeamFlows(TeamScope team)
         };
     }
 
-    private bool IsInTeamNamespace(TrafficEnd end) => end.Namespace == team.Namespace;
+    private bool IsInTeamNamespace(TrafficEnd end) => end.Namespace == team.Namespace && !IsOfEarlierNamespace(end);
+
+    /// <summary>A pod that was deleted by force may outlast its namespace, on a node that is cut off.</summary>
+    private bool IsOfEarlierNamespace(TrafficEnd end) => end.Namespace == team.Namespace && end.Created < team.Since;
+
+    private bool IsToTeamService(TrafficFlow flow) => team.Owns(flow.Service?.Name) && !IsOfEarlierNamespace(flow.Source) && !IsOfEarlierNamespace(flow.Target);
 
     private TrafficEnd Restrict(TrafficEnd end)
     {
         var visible = new TrafficEnd(end.Address, end.Kind, end.Node) { Namespace = end.Namespace };
         if (IsInTeamNamespace(end))
-            return visible with { Pod = end.Pod, Workload = end.Workload, Labels = end.Labels };
+            return visible with { Pod = end.Pod, Workload = end.Workload, Labels = end.Labels, Created = end.Created };
         var workload = end.Pod is null ? null : Workloads.FromPodName(end.Pod);
         return visible with { Pod = workload, Workload = workload };
     }

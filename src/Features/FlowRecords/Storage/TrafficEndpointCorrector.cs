@@ -26,7 +26,7 @@ internal static class TrafficEndpointCorrector
         TrafficEnd WithPodName(TrafficEnd end, TrafficRecord record) =>
             end.IsUnnamed && end.Node != record.Node && pods.TryGetValue((record.Flow.Network, end.Address), out var pod)
             && pod.First - s_margin <= record.Last && record.First <= pod.Last + s_margin
-            ? end with { Namespace = pod.End.Namespace, Pod = pod.End.Pod, Workload = pod.End.Workload, Labels = pod.End.Labels }
+            ? end with { Namespace = pod.End.Namespace, Pod = pod.End.Pod, Workload = pod.End.Workload, Labels = pod.End.Labels, Created = pod.End.Created }
             : end;
     }
 }

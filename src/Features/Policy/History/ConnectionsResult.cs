@@ -58,7 +58,12 @@ public sealed record RecordedPod(
     ImmutableSortedDictionary<string, ImmutableArray<IpAddress>> Attachments,
     ImmutableArray<RecordedPort> Ports,
     DateTimeOffset First,
-    DateTimeOffset Last);
+    DateTimeOffset Last)
+{
+    /// <inheritdoc cref="TrafficEnd.Created"/>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public DateTimeOffset? Created { get; init; }
+}
 
 /// <summary>A container port that has a name.</summary>
 public sealed record RecordedPort(string Name, PortRange Port);

@@ -84,15 +84,23 @@ public static class RequestReader
         // The node stays in the key only where it is the same for all: on the client's side, and for a pod's own node.
         TrafficEnd WorkloadOf(TrafficEnd end) => !IsInterchangeable(end) ? end : end with
         {
-            Pod = null, Address = end.Address.IsV6 ? IpAddress.V6(0) : IpAddress.V4(0), Node = flow.Source.Node == flow.Target.Node ? end.Node : null,
+            Pod = null, Created = null, Address = end.Address.IsV6 ? IpAddress.V6(0) : IpAddress.V4(0),
+            Node = flow.Source.Node == flow.Target.Node ? end.Node : null,
         };
     }
 
-    private static RecordedRequest Merge(RecordedRequest[] same) => same.MaxBy(request => (request.Open, request.Last))! with
+    private static RecordedRequest Merge(RecordedRequest[] same)
     {
-        First = same.Min(request => request.First), Last = same.Max(request => request.Last), Answered = same.Max(request => request.Answered),
-        NamedUntil = same.Max(request => request.NamedUntil),
-    };
+        var latest = same.MaxBy(request => (request.Open, request.Last))!;
+        // A team sees only pods that are younger than its namespace, and must get the request if any of them made it.
+        var source = latest.Flow.Source with { Created = same.Max(request => request.Flow.Source.Created) };
+        var target = latest.Flow.Target with { Created = same.Max(request => request.Flow.Target.Created) };
+        return latest with
+        {
+            Flow = latest.Flow with { Source = source, Target = target }, First = same.Min(request => request.First), Last = same.Max(request => request.Last),
+            Answered = same.Max(request => request.Answered), NamedUntil = same.Max(request => request.NamedUntil),
+        };
+    }
 
     /// <summary>The pods that the requests name, and the latest pod of each workload, for requests that other nodes have kept.</summary>
     private static ImmutableArray<RecordedPod> PodsOf(ImmutableArray<RecordedRequest> requests, ImmutableArray<RecordedPod> pods)

@@ -45,6 +45,23 @@ public sealed class TeamFlowsTests
     }
 
     [Fact]
+    public void A_pod_that_has_outlasted_an_earlier_namespace_is_not_the_teams()
+    {
+        var (earlier, own) = (Flows.Web with { Created = Flows.Noon.AddSeconds(-1), Labels = Marker }, Flows.Db with { Created = Flows.Noon });
+        TrafficFlow[] flows =
+        [
+            Flows.Direct with { Source = earlier, Target = Flows.External("192.0.2.1") },
+            Flows.Direct with { Source = s_peer, Target = earlier, Service = Flows.Service },
+            Flows.Direct with { Source = earlier, Target = own },
+        ];
+
+        var seen = Assert.Single(_team.Restrict(flows.Select(flow => Flows.Record(flow, at: Flows.Noon.AddHours(1))))).Flow;
+
+        Assert.Equal(own, seen.Target);
+        Assert.Null(seen.Source.Labels);
+    }
+
+    [Fact]
     public void Other_traffic_and_lookups_and_an_earlier_namespace_are_left_out() => Assert.Empty(_team.Restrict(
     [
         Flows.Record(Flows.Direct with { Source = s_peer, Target = s_peer, Service = Flows.Service with { Name = "shopping/db" } }),

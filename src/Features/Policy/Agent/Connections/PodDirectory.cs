@@ -66,7 +66,8 @@ public sealed class PodDirectory(NodeName node, IKnownPods? knownPods, TimeProvi
 
     private void Put((NetworkName? Network, IpAddress Address) key, PodRef pod)
     {
-        var labels = knownPods?.Find(pod.Namespace, pod.Name) is { } summary && summary.IsFor(pod) ? summary.PolicyInfo?.Labels : null;
+        var summary = knownPods?.Find(pod.Namespace, pod.Name) is { } found && found.IsFor(pod) ? found : null;
+        var labels = summary?.PolicyInfo?.Labels;
         // The Pod may be deleted from the API before its port is removed. Keep its labels in that case.
         if (_entries.TryGetValue(key, out var old) && old.Pod == pod && (labels is null || ReferenceEquals(labels, old.Labels)))
         {
@@ -82,6 +83,7 @@ public sealed class PodDirectory(NodeName node, IKnownPods? knownPods, TimeProvi
             Pod = pod.Name,
             Workload = labels is null ? pod.Name : Workloads.NameOf(pod.Name, labels),
             Labels = labels is null ? null : Workloads.SelectorOf(labels),
+            Created = summary?.CreatedAt,
         });
     }
 

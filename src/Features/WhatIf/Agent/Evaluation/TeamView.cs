@@ -31,7 +31,8 @@ public sealed record TeamView(string Namespace, DateTimeOffset Since)
         Requests =
         [
             // The names that a client has resolved are its own team's business.
-            .. node.Requests.Where(request => request.Last >= Since)
+            .. node.Requests
+                .Where(request => request.Last >= Since && !IsOfEarlierNamespace(request.Flow.Source) && !IsOfEarlierNamespace(request.Flow.Target))
                 .Select(request => request.Flow.Source.Namespace == Namespace ? request : request with { Domains = null, QueriedNames = null }),
         ],
     };
@@ -64,6 +65,8 @@ public sealed record TeamView(string Namespace, DateTimeOffset Since)
         var reason = $"the client's labels change, and the policies of namespace {foreign.Server!.Value.Pod!.Namespace} are not evaluated for you";
         return new Prediction(request, Effect.Undecided, before, foreign, reason, "ask a user with rights in all namespaces to run this");
     }
+
+    private bool IsOfEarlierNamespace(TrafficEnd end) => end.Namespace == Namespace && end.Created < Since;
 
     private static IEnumerable<KeyValuePair<string, string>> StableLabels(ImmutableSortedDictionary<string, string> labels) =>
         labels.Where(label => !Workloads.IsVersionLabel(label.Key));
