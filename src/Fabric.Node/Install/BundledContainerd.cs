@@ -19,7 +19,7 @@ internal static partial class BundledContainerd
     /// <exception cref="IOException">The configuration can't be read.</exception>
     public static RuntimeDirectories? Find(HostFileSystem host, string mounts)
     {
-        var found = FilesOf(host, mounts).Where(file => host.Resolve(file) is not null).Select(file => ContainerdConfiguration.Read(host, file))
+        var found = FilesOf(host, mounts).Where(file => host.Resolve(file) is not null).Select(file => ContainerdConfiguration.Read(host, file, mounts))
             .FirstOrDefault(directories => directories is not null);
         return found is null ? null : found with { BinDir = WithoutRevision(found.BinDir), ConfDir = WithoutRevision(found.ConfDir) };
     }

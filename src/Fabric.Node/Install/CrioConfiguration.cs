@@ -14,8 +14,9 @@ public static class CrioConfiguration
     /// <summary>Whether CRI-O is installed.</summary>
     public static bool IsInstalled(HostFileSystem host) => host.Resolve(Folder) is not null;
 
+    /// <param name="mounts">This process's <c>/proc/self/mountinfo</c>.</param>
     /// <exception cref="IOException">A file can't be read.</exception>
-    public static RuntimeDirectories Read(HostFileSystem host)
+    public static RuntimeDirectories Read(HostFileSystem host, string mounts)
     {
         string[] bins = [];
         var (conf, defaultNetwork) = ("", "");
@@ -28,6 +29,6 @@ public static class CrioConfiguration
             // An empty string resets the value from an earlier file.
             defaultNetwork = network.GetValue("cni_default_network") as string ?? defaultNetwork;
         }
-        return RuntimeDirectories.Of("CRI-O", Folder, host, bins, conf) with { Network = defaultNetwork };
+        return RuntimeDirectories.Of("CRI-O", Folder, host, mounts, bins, conf) with { Network = defaultNetwork };
     }
 }

@@ -37,6 +37,17 @@ public sealed class HostFileSystem(string root)
         return Path.Exists(root + resolved) ? root + resolved : null;
     }
 
+    /// <summary>Whether a directory exists, and is known to be read-only on the host.</summary>
+    /// <param name="mounts">This process's <c>/proc/self/mountinfo</c>.</param>
+    public bool IsReadOnly(string directory, string mounts)
+    {
+        if (Resolve(directory) is not { } resolved || Mount.Of(resolved, mounts) is not { } mount)
+            return false;
+        // A pod mounts the host's root read-only, whatever it is on the host. The mounts below it keep the host's flags.
+        var hasHostFlags = mount.MountPoint.Length > root.Length;
+        return mount.IsFileSystemReadOnly || (hasHostFlags && mount.IsReadOnly);
+    }
+
     /// <summary>The paths on the host of the files in a directory whose names match, sorted; none if there is no such directory.</summary>
     public IEnumerable<string> ListFiles(string directory, string pattern) => Resolve(directory) is { } resolved && Directory.Exists(resolved)
         ? Directory.GetFiles(resolved, pattern).Select(f => $"{directory}/{Path.GetFileName(f)}").Order(StringComparer.Ordinal)

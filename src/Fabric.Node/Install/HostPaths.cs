@@ -9,8 +9,6 @@ namespace Fabric.Node.Install;
 /// </remarks>
 public sealed class HostPaths
 {
-    private const int DeviceField = 2, RootField = 3, MountPointField = 4;
-
     private readonly Dictionary<string, string> _hostPaths;
     private readonly string _mounts;
 
@@ -45,10 +43,5 @@ public sealed class HostPaths
 
     /// <summary>The location of a path, according to this process's <c>/proc/self/mountinfo</c>.</summary>
     internal static string? LocationOf(string directory, string mounts) =>
-        // A later mount hides an earlier one at the same mount point.
-        mounts.Split('\n').Reverse().Select(line => line.Split(' '))
-            .Where(mount => mount.Length > MountPointField && $"{directory}/".StartsWith($"{mount[MountPointField].TrimEnd('/')}/", StringComparison.Ordinal))
-            .MaxBy(mount => mount[MountPointField].Length) is { } nearest
-            ? $"{nearest[DeviceField]} {nearest[RootField].TrimEnd('/')}{directory[nearest[MountPointField].TrimEnd('/').Length..]}"
-            : null;
+        Mount.Of(directory, mounts) is { } mount ? $"{mount.Device} {mount.Root}{directory[mount.MountPoint.Length..]}" : null;
 }

@@ -22,16 +22,18 @@ public sealed record RuntimeDirectories(string Source, string BinDir, string Con
     public static RuntimeDirectories Find(HostFileSystem host, string mounts)
     {
         if (mounts.Contains("/containers/storage/", StringComparison.Ordinal) && CrioConfiguration.IsInstalled(host))
-            return CrioConfiguration.Read(host);
-        return BundledContainerd.Find(host, mounts) ?? ContainerdConfiguration.Read(host, "/etc/containerd/config.toml")
-            ?? (CrioConfiguration.IsInstalled(host) ? CrioConfiguration.Read(host) : new RuntimeDirectories("defaults", DefaultBinDir, DefaultConfDir));
+            return CrioConfiguration.Read(host, mounts);
+        return BundledContainerd.Find(host, mounts) ?? ContainerdConfiguration.Read(host, "/etc/containerd/config.toml", mounts)
+            ?? (CrioConfiguration.IsInstalled(host) ? CrioConfiguration.Read(host, mounts) : new RuntimeDirectories("defaults", DefaultBinDir, DefaultConfDir));
     }
 
-    /// <summary>If there are several plugin directories, prefers the one with the <c>loopback</c> plugin, which the runtime needs.</summary>
-    internal static RuntimeDirectories Of(string runtime, string file, HostFileSystem host, string[] binDirs, string confDir)
+    /// <summary>The runtime searches all of its plugin directories. Of those that can be written, this prefers the one with its other plugins.</summary>
+    internal static RuntimeDirectories Of(string runtime, string file, HostFileSystem host, string mounts, string[] binDirs, string confDir)
     {
-        var bin = binDirs.FirstOrDefault(b => host.Resolve($"{b}/{Loopback}") is not null)
-            ?? binDirs.FirstOrDefault(b => host.Resolve(b) is not null) ?? binDirs.FirstOrDefault() ?? DefaultBinDir;
+        var bin = binDirs.OrderBy(directory => host.IsReadOnly(directory, mounts))
+            .ThenByDescending(directory => host.Resolve($"{directory}/{Loopback}") is not null)
+            .ThenByDescending(directory => host.Resolve(directory) is not null)
+            .FirstOrDefault(DefaultBinDir);
         return new RuntimeDirectories($"{runtime}, {file}", TrimTrailingSlash(bin), TrimTrailingSlash(confDir.Length > 0 ? confDir : DefaultConfDir));
     }
 

@@ -39,7 +39,7 @@ public sealed class RuntimeLinks(string stateDir)
             return File.ReadAllText(NetworkFile);
         // An agent outside a container reads the runtime's configuration directly.
         var host = new HostFileSystem("");
-        return !Directory.Exists(Folder) && CrioConfiguration.IsRunning(host) ? CrioConfiguration.Read(host).Network : "";
+        return !Directory.Exists(Folder) && CrioConfiguration.IsRunning(host) ? CrioConfiguration.Read(host, mounts: "").Network : "";
     }
 
     /// <summary>An empty marker file for <see cref="HasIptables()"/>.</summary>

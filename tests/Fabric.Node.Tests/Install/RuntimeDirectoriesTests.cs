@@ -65,6 +65,46 @@ public sealed class RuntimeDirectoriesTests : IDisposable
         Assert.Equal((bin, conf), Found());
     }
 
+    [Theory]
+    [InlineData("", "/run/containerd", "/usr/lib/cni")]
+    [InlineData("state = '/run/other'", "/run/other", "/usr/lib/cni")]
+    // That is another containerd's state.
+    [InlineData("state = '/run/other'", "/run/containerd", "/opt/cni/bin")]
+    public void Containerd_2_merges_imports_key_by_key_in_files_of_version_2_too(string state, string stateOfContainerd2, string bin)
+    {
+        Write(Containerd, $"version = 2\n{state}\nimports = ['conf.d/*.toml']\nplugins.'io.containerd.grpc.v1.cri'.cni.bin_dir = '/usr/lib/cni'");
+        Write("/etc/containerd/conf.d/registry.toml", "version = 2\nplugins.'io.containerd.grpc.v1.cri'.registry.config_path = '/etc/certs.d'");
+        Write($"{stateOfContainerd2}/io.containerd.sandbox.controller.v1.shim/some", "");
+        Assert.Equal(bin, Found().Bin);
+    }
+
+    [Theory]
+    [InlineData("version = 3", "/opt/drop-in")]
+    [InlineData("version = 3\nimports = []", "/opt/cni/bin")]
+    [InlineData("version = 2", "/opt/cni/bin")]
+    public void Containerd_2_imports_its_drop_in_directory_by_default(string main, string bin)
+    {
+        Write(Containerd, main);
+        Write("/etc/containerd/conf.d/cni.toml", "version = 2\nplugins.'io.containerd.grpc.v1.cri'.cni.bin_dir = '/opt/drop-in'");
+        Assert.Equal(bin, Found().Bin);
+    }
+
+    /// <param name="mounts">Each with its mount point below the host's root, its flag, and that of its file system.</param>
+    [Theory]
+    // The pod's mount of a writable root.
+    [InlineData("/usr/libexec/cni", " ro rw")]
+    // Fedora CoreOS, without and with composefs.
+    [InlineData("/opt/cni/bin", " ro rw", "/usr ro rw")]
+    [InlineData("/opt/cni/bin", " ro ro", "/opt rw rw")]
+    public void A_read_only_plugin_directory_is_passed_over(string bin, params string[] mounts)
+    {
+        Write("/etc/crio/crio.conf", "[crio.network]\nplugin_dirs = ['/opt/cni/bin', '/usr/libexec/cni']");
+        Write("/opt/cni/bin/some", "");
+        Write("/usr/libexec/cni/loopback", "");
+        var lines = mounts.Select(m => m.Split(' ')).Select(m => $"\n7 1 8:1 / {_root}{m[0]} {m[1]},relatime shared:1 - xfs /dev/sda1 {m[2]},seclabel");
+        Assert.Equal(bin, Found(InCrio + string.Concat(lines)).Bin);
+    }
+
     [Fact]
     public void Dockers_containerd_is_skipped_if_it_serves_no_kubelet()
     {
