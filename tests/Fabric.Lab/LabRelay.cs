@@ -96,7 +96,7 @@ public sealed class LabRelay : IAsyncDisposable
             try
             {
                 await far.ConnectAsync(_target, _life.Token);
-                await Task.WhenAny(CopyAsync(near, far), CopyAsync(far, near));
+                await Task.WhenAll(CopyAsync(near, far), CopyAsync(far, near));
             }
             catch (Exception e) when (e is OperationCanceledException or SocketException or ObjectDisposedException)
             {
@@ -108,20 +108,40 @@ public sealed class LabRelay : IAsyncDisposable
         }
     }
 
+    /// <summary>Copies one direction to its end, and then ends only that direction: the other may still have data on its way.</summary>
     private async Task CopyAsync(Socket from, Socket to)
     {
         var buffer = new byte[64 * 1024];
+        var isOpen = true;
+        // After the receiver has gone, the rest is read and dropped. A socket that is closed with unread data loses what it has not sent yet.
+        while (await TryAsync(() => from.ReceiveAsync(buffer, _life.Token)) is var count and > 0)
+        {
+            for (var sent = 0; isOpen && sent < count;)
+            {
+                var written = await TryAsync(() => to.SendAsync(buffer.AsMemory(sent, count - sent), _life.Token));
+                (sent, isOpen) = (sent + written, written > 0);
+            }
+        }
         try
         {
-            while (await from.ReceiveAsync(buffer, _life.Token) is var count and > 0)
-            {
-                for (var sent = 0; sent < count;)
-                    sent += await to.SendAsync(buffer.AsMemory(sent, count - sent), _life.Token);
-            }
+            to.Shutdown(SocketShutdown.Send);
+        }
+        catch (Exception e) when (e is SocketException or ObjectDisposedException)
+        {
+            // It has ended already.
+        }
+    }
+
+    /// <returns>The number of bytes; 0 if the connection has ended in any way.</returns>
+    private static async Task<int> TryAsync(Func<ValueTask<int>> transfer)
+    {
+        try
+        {
+            return await transfer();
         }
         catch (Exception e) when (e is OperationCanceledException or SocketException or ObjectDisposedException)
         {
-            // An end of a connection like any other.
+            return 0;
         }
     }
 }

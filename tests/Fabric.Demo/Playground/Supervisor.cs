@@ -15,7 +15,7 @@ internal sealed class Supervisor(PlaygroundFolder folder, Report report)
     /// <summary>The network namespace of the user's shell and browser.</summary>
     private const string MachineNetwork = "/proc/1/fd/9";
 
-    private const int NodeCount = 3, WebUiAttempts = 5;
+    private const int NodeCount = 3;
 
     /// <summary>Runs until it is killed, unless the control plane does not start.</summary>
     /// <returns>The exit code.</returns>
@@ -84,13 +84,7 @@ internal sealed class Supervisor(PlaygroundFolder folder, Report report)
     private async Task<string> StartWebUiAsync()
     {
         var log = Path.Combine(folder.Lab, "web-ui.log");
-        // It gives up after 10 s without an answer, which a busy machine can exceed while the cluster is new.
-        for (var attempt = 0; attempt < WebUiAttempts; attempt++)
-        {
-            if (await TryStartWebUiAsync(log) is { } link)
-                return link;
-        }
-        throw new DemoException($"The web UI did not start: {await File.ReadAllTextAsync(log)}");
+        return await TryStartWebUiAsync(log) ?? throw new DemoException($"The web UI did not start: {await File.ReadAllTextAsync(log)}");
     }
 
     /// <returns>Its link; null if it has ended without one.</returns>
