@@ -40,6 +40,22 @@ public sealed class PodDiagnosisTests
         Assert.Equal("allow UDP port 6081 between all nodes", results[0].Remedy);
     }
 
+    [Theory]
+    [InlineData("10.244.2.5", "10.244.2.5", "ethtool -K")]
+    [InlineData("fd00:244:2::5", "fd00:244:2::5", "ethtool -K")]
+    [InlineData("10.244.2.5", "10.244.3.5", "allow UDP port 4789")]
+    public async Task The_overlay_port_is_not_blamed_if_fragments_pass_where_TCP_is_lost(string lostTo, string passingTo, string remedy)
+    {
+        var tcp = Sent(PodProbes.AcrossNodes) with { Probe = new Probe(ProbeKind.Tcp, IpAddress.Parse(lostTo), PodProbes.Port) };
+        var fragments = Sent(PodProbes.Fragments) with { Probe = new Probe(ProbeKind.Udp, IpAddress.Parse(passingTo), PodProbes.Port, 3625) };
+        var diagnosis = new PodDiagnosis(new Dictionary<string, string>(), [(tcp, new ProbeResult("no reply")), (fragments, new ProbeResult(null))]);
+
+        var results = await diagnosis.ExplainAsync(_ => Task.FromResult<ProbeTrace?>(new ProbeTrace(IsAnswered: true, EndsAtHost: false, "")));
+
+        Assert.Equal([CheckStatus.Failed, CheckStatus.Passed], results.Select(r => r.Status));
+        Assert.Contains(remedy, results[0].Remedy, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task A_blocked_overlay_at_another_node_explains_a_failure_of_DNS()
     {

@@ -65,12 +65,24 @@ internal sealed class PodDiagnosis(IReadOnlyDictionary<string, string> options, 
                 "check kube-proxy, and that the host's firewall forwards packets of fabric-gw");
         if (sent.Peer == sent.Node || check is not (PodProbes.AcrossNodes or PodProbes.FullMtu))
             return CheckResult.Fail(check, $"Fabric's fault: {lost}, although the journal's flows deliver it", verify);
-        return result.LargestBytes is { } largest
-            ? CheckResult.Fail(check,
+        if (result.LargestBytes is { } largest)
+        {
+            return CheckResult.Fail(check,
                 $"the underlay's MTU is too small: pods' packets to {sent.Peer} are lost above {largest} bytes, and their MTU is {probe.PacketBytes}",
-                $"raise the underlay's MTU by {probe.PacketBytes - largest} bytes, or set options.mtu={largest}")
+                $"raise the underlay's MTU by {probe.PacketBytes - largest} bytes, or set options.mtu={largest}");
+        }
+        return PassingBeside(sent) is { } passing
+            ? CheckResult.Fail(check, $"the path is open, so a NIC's offload is the likely fault: {lost}, although {Describe(passing)} gets a reply",
+                "switch checksum offload off on all nodes, as VMware's vmxnet3 needs: ethtool -K NIC tx-checksum-ip-generic off. "
+                + "If that does not help, look for a firewall that filters the pods' packets by protocol")
             : CheckResult.Fail(check, $"the underlay's fault: {lost}, although both nodes' flows deliver it", $"allow {Overlay} between all nodes");
     }
+
+    /// <summary>Another probe between the same pods that got a reply.</summary>
+    /// <remarks>Fragments pass a NIC whose offload corrupts tunnel packets, as pings do, because the kernel computes their checksums itself.</remarks>
+    private PodProbe? PassingBeside(PodProbe sent) => probes
+        .Where(other => other.Result.Error is null && other.Sent.Source == sent.Source && other.Sent.Probe.Address == sent.Probe.Address)
+        .Select(other => other.Sent).FirstOrDefault();
 
     /// <summary>The more basic check whose failure explains this one's, so that one fault is reported once.</summary>
     private string? FailedPrerequisiteOf(PodProbe sent)
