@@ -7,13 +7,9 @@ namespace Fabric.Cli;
 /// <summary>Repeats a download through <c>kubectl exec</c>, whose stream can break on a slow connection (kubernetes/kubernetes#60140).</summary>
 internal static class ExecDownload
 {
-    public const string StreamErrorRemedy = "check the connection to the API server";
+    public const string StreamErrorRemedy = KubectlExec.Remedy;
 
     private const int MaxAttempts = 3, EmptyGzipBytes = 20;
-
-    private const string Truncated = "the output of kubectl exec is incomplete";
-
-    private static readonly string[] s_streamErrors = ["error reading from error stream", "connection reset by peer", Truncated];
 
     /// <param name="gzipFile">The file that <paramref name="download"/> writes.</param>
     /// <param name="download">Must be safe to repeat.</param>
@@ -25,7 +21,7 @@ internal static class ExecDownload
             await download();
             // kubectl can lose the end of the output and still report success.
             if (!IsComplete(gzipFile))
-                throw new CommandException(ExitCode.Unreachable, Truncated);
+                throw new CommandException(ExitCode.Unreachable, KubectlExec.Incomplete);
         }
         catch (CommandException e) when (attempts > 1 && IsStreamError(e))
         {
@@ -33,7 +29,7 @@ internal static class ExecDownload
         }
     }
 
-    public static bool IsStreamError(Exception e) => s_streamErrors.Any(text => e.Message.Contains(text, StringComparison.Ordinal));
+    public static bool IsStreamError(Exception e) => KubectlExec.IsStreamError(e.Message);
 
     /// <summary>GZipStream accepts a truncated file, so this checks that the file ends with its data's length modulo 2^32 (RFC 1952).</summary>
     private static bool IsComplete(string gzipFile)

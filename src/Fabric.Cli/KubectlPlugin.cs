@@ -15,6 +15,9 @@ internal static class KubectlPlugin
 
     private const string Namespace = AgentPods.Namespace;
 
+    /// <summary>kubectl's exit code if the reader of its output has had enough, as in <c>kubectl fabric events | head</c>: 128 + SIGPIPE.</summary>
+    private const int ReaderEnded = 141;
+
     /// <summary>Whether this process was started under the plugin's name.</summary>
     public static bool IsInvokedAsPlugin()
     {
@@ -24,7 +27,7 @@ internal static class KubectlPlugin
     }
 
     /// <param name="serveUi">Serves the web UI; null to delegate to a separate program (<see cref="UiCommand"/>).</param>
-    /// <exception cref="CommandException">There is no kubectl, or no agent runs on the node.</exception>
+    /// <exception cref="CommandException">There is no kubectl, no agent runs on the node, or the stream has broken.</exception>
     public static async Task<int> RunAsync(string[] args, Func<UiRequest, CancellationToken, Task<int>>? serveUi)
     {
         (var kubectl, args) = Kubectl.FromArgs(args);
@@ -66,16 +69,31 @@ internal static class KubectlPlugin
                 kubectl.Start(AgentPods.ExecArguments(pod, AdminRelay.CommandName), captureStdout: true, hasInput: true));
             return await FabricCommand.InvokeAsync(["--admin-socket", relay.Path, .. args], serveUi);
         }
-        (args, var input) = await call.PrepareRemoteCallAsync();
+        return await ExecAsync(call, pods, pod);
+    }
+
+    private static async Task<int> ExecAsync(PluginCommand call, AgentPods pods, string pod)
+    {
+        var (args, input) = await call.PrepareRemoteCallAsync();
+        var marksSuccess = await pods.MarksSuccessAsync(pod);
+        string[] fabric = marksSuccess ? ["fabric", KubectlExec.MarkSuccessOption] : ["fabric"];
         string[] terminal = input is not null ? ["-i"] : Console.IsInputRedirected || Console.IsOutputRedirected ? [] : ["-it"];
-        using var command = kubectl.Start(["exec", "-n", Namespace, .. terminal, pod, "-c", "fabric-node", "--", "fabric", .. args],
+        using var command = call.Kubectl.Start(["exec", "-n", Namespace, .. terminal, pod, "-c", "fabric-node", "--", .. fabric, .. args],
             captureStdout: false, hasInput: input is not null, captureStderr: true);
         await using var errors = Console.OpenStandardError();
         var forwarding = KubectlErrors.ForwardAsync(command.StandardError.BaseStream, errors);
         if (input is not null)
             await Kubectl.WriteStdinAsync(command, input);
         await Task.WhenAll(forwarding, command.WaitForExitAsync());
-        return command.ExitCode;
+        var hasStatusArrived = (await forwarding).EndsWith(KubectlExec.RemarkOn(command.ExitCode), StringComparison.Ordinal);
+        return command.ExitCode switch
+        {
+            ExitCode.MarkedOk => ExitCode.Ok,
+            ExitCode.Ok when !marksSuccess => ExitCode.Ok,
+            ExitCode.Interrupted or ReaderEnded => command.ExitCode,
+            _ when hasStatusArrived => command.ExitCode,
+            _ => throw KubectlExec.BrokenStream(),
+        };
     }
 
     /// <summary>Moves a leading namespace option behind the command. kubectl accepts it in either position, but this parser does not.</summary>

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Diagnostics;
 using Fabric.CommandLine.Output;
 
@@ -17,6 +18,8 @@ public sealed class AgentPods(Kubectl kubectl)
 
     /// <summary>The delay before the next pod is also probed. A slow pod may still respond first.</summary>
     private static readonly TimeSpan NextProbeAfter = TimeSpan.FromSeconds(2);
+
+    private readonly ConcurrentDictionary<string, bool> _marksSuccess = [];
 
     /// <summary>The notice that names the chosen node, if the user did not specify one.</summary>
     public static string ChosenNodeNotice(string node) => $"fabric: querying node {node}; choose another with kubectl fabric --node NAME";
@@ -72,11 +75,31 @@ public sealed class AgentPods(Kubectl kubectl)
         return chosen.Name;
     }
 
-    private static async Task<string?> ReadErrorAsync(Process probe)
+    /// <summary>Whether the pod's <c>fabric</c> knows <see cref="KubectlExec.MarkSuccessOption"/>. That of the last release does not.</summary>
+    /// <exception cref="CommandException">The pod does not respond.</exception>
+    public async Task<bool> MarksSuccessAsync(string pod)
+    {
+        if (_marksSuccess.TryGetValue(pod, out var isKnown))
+            return isKnown;
+        using var probe = StartProbe(pod);
+        return await ReadErrorAsync(pod, probe) is { } fault
+            ? throw new CommandException(ExitCode.Unreachable, $"kubectl exec into pod {pod} failed: {fault}".Split('\n'))
+            : _marksSuccess[pod];
+    }
+
+    private Process StartProbe(string pod) => kubectl.Start(
+        ["exec", "-n", Namespace, pod, "-c", "fabric-node", "--", "fabric", .. KubectlExec.ProbeArguments], captureStdout: true, captureStderr: true);
+
+    private async Task<string?> ReadErrorAsync(string pod, Process probe)
     {
         var (output, error) = (probe.StandardOutput.ReadToEndAsync(), probe.StandardError.ReadToEndAsync());
         await Task.WhenAll(output, error, probe.WaitForExitAsync());
-        return probe.ExitCode == 0 ? null : (await error).Trim();
+        if (probe.ExitCode is not (ExitCode.Ok or ExitCode.MarkedOk))
+            return (await error).Trim();
+        if (probe.ExitCode == ExitCode.Ok && (await output).Length == 0)
+            return KubectlExec.BrokenStream().Message;
+        _marksSuccess[pod] = probe.ExitCode == ExitCode.MarkedOk;
+        return null;
     }
 
     private async Task<Pod> FindResponsivePodAsync(Queue<Pod> untried)
@@ -88,9 +111,8 @@ public sealed class AgentPods(Kubectl kubectl)
             {
                 if (untried.TryDequeue(out var next))
                 {
-                    processes.Add(kubectl.Start(
-                        ["exec", "-n", Namespace, next.Name, "-c", "fabric-node", "--", "fabric", "--version"], captureStdout: true, captureStderr: true));
-                    running[ReadErrorAsync(processes[^1])] = next;
+                    processes.Add(StartProbe(next.Name));
+                    running[ReadErrorAsync(next.Name, processes[^1])] = next;
                 }
                 await Task.WhenAny([.. running.Keys, Task.Delay(untried.Count > 0 ? NextProbeAfter : Timeout.InfiniteTimeSpan)]);
                 foreach (var (probe, pod) in running.Where(r => r.Key.IsCompleted).ToArray())

@@ -16,6 +16,9 @@ public static class ExitCode
     /// <summary>The tested change would break connections.</summary>
     public const int WouldBlock = 4;
 
+    /// <summary>Success on its way through <c>kubectl exec</c> (<see cref="KubectlExec"/>). Users never see it.</summary>
+    public const int MarkedOk = 100;
+
     /// <summary>Interrupted by Ctrl-C. Follows the shell convention: 128 + SIGINT.</summary>
     public const int Interrupted = 130;
 }

@@ -1,5 +1,7 @@
+using System.Diagnostics;
 using System.IO.Compression;
 using System.Net.Sockets;
+using Fabric.CommandLine.Sources;
 using Fabric.Node.Tests;
 
 namespace Fabric.Cli.Tests;
@@ -36,6 +38,24 @@ public sealed class FailureTests
         {
             directory.Delete(recursive: true);
         }
+    }
+
+    [Theory]
+    [InlineData("status", "200 OK")]
+    [InlineData("status", "500 Internal Server Error")]
+    [InlineData("events", "200 OK")]
+    public async Task An_answer_that_is_cut_off_is_code_3_and_one_sentence(string command, string status)
+    {
+        await using var relay = new AdminRelay(() => Process.Start(
+            new ProcessStartInfo("sh", ["-c", $@"read -r request; printf 'HTTP/1.1 {status}\r\nContent-Length: 99\r\n\r\n{{'"])
+            {
+                RedirectStandardInput = true, RedirectStandardOutput = true,
+            })!);
+
+        var run = await CliBinary.RunAsync(relay.Path, command);
+
+        Assert.Equal(3, run.ExitCode);
+        Assert.Matches("^fabric: the connection through kubectl ended before the answer was complete: .*\n$", run.Stderr);
     }
 
     [Theory]

@@ -16,9 +16,9 @@ public sealed class KubectlPluginTests : IDisposable
     {
         var run = await RunAsync("fabric-node-x7 node-b True\n", [.. node, "events", "--node", "node-c"]);
 
-        Assert.Equal((7, ""), (run.ExitCode, run.Stderr));
+        Assert.Equal((0, ""), (run.ExitCode, run.Stderr));
         Assert.Contains("--field-selector status.phase=Running,spec.nodeName=node-b", run.Asked, StringComparison.Ordinal);
-        Assert.EndsWith("exec -n fabric-system fabric-node-x7 -c fabric-node -- fabric events --node node-c\n", run.Asked, StringComparison.Ordinal);
+        Assert.EndsWith("exec -n fabric-system fabric-node-x7 -c fabric-node -- fabric --mark-success events --node node-c\n", run.Asked, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -36,7 +36,7 @@ public sealed class KubectlPluginTests : IDisposable
         var run = await RunAsync("fabric-node-x7 node-b False\nfabric-node-a1 node-a True\n", "members");
 
         Assert.Equal("fabric: querying node node-a; choose another with kubectl fabric --node NAME\n", run.Stderr);
-        Assert.EndsWith("fabric-node-a1 -c fabric-node -- fabric members\n", run.Asked, StringComparison.Ordinal);
+        Assert.EndsWith("fabric-node-a1 -c fabric-node -- fabric --mark-success members\n", run.Asked, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -55,7 +55,7 @@ public sealed class KubectlPluginTests : IDisposable
         var run = await RunAsync($"{first}\n{(first.EndsWith("False", StringComparison.Ordinal) ? "" : "failing node-aa True\n")}x7 node-b True\n", "members");
 
         Assert.StartsWith("fabric: querying node node-b", run.Stderr, StringComparison.Ordinal);
-        Assert.Contains("x7 -c fabric-node -- fabric members\n", run.Asked, StringComparison.Ordinal);
+        Assert.Contains("x7 -c fabric-node -- fabric --mark-success members\n", run.Asked, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -75,21 +75,21 @@ public sealed class KubectlPluginTests : IDisposable
         var run = await RunAsync("x7 node-b True\n", arguments.Split(' '));
 
         Assert.Matches("^--context=prod --kubeconfig=/k auth can-i .*\n--context=prod --kubeconfig=/k get pods", run.Asked);
-        Assert.EndsWith("\n--context=prod --kubeconfig=/k exec -n fabric-system x7 -c fabric-node -- fabric ports\n", run.Asked, StringComparison.Ordinal);
+        Assert.EndsWith("\n--context=prod --kubeconfig=/k exec -n fabric-system x7 -c fabric-node -- fabric --mark-success ports\n", run.Asked, StringComparison.Ordinal);
     }
 
     [Theory]
     [InlineData("-n shop --node node-b observe", "-n shop")]
     [InlineData("--node node-b --namespace=shop observe", "--namespace=shop")]
     public async Task The_namespace_may_come_before_the_command(string arguments, string option) =>
-        Assert.EndsWith($"-- fabric observe {option}\n", (await RunAsync("x7 node-b True\n", arguments.Split(' '))).Asked, StringComparison.Ordinal);
+        Assert.EndsWith($"-- fabric --mark-success observe {option}\n", (await RunAsync("x7 node-b True\n", arguments.Split(' '))).Asked, StringComparison.Ordinal);
 
     [Theory]
     [InlineData("trace deploy/web svc/db", "trace deploy/web svc/db --default-namespace shop")]
     [InlineData("-A observe web", "observe web -A")]
     [InlineData("-n bank events -n 20", "events --limit 20 -n bank")]
     public async Task Unqualified_names_are_in_kubectls_current_namespace(string arguments, string sent) =>
-        Assert.EndsWith($"-- fabric {sent}\n", (await RunAsync("x7 node-b True\n", arguments.Split(' '))).Asked, StringComparison.Ordinal);
+        Assert.EndsWith($"-- fabric --mark-success {sent}\n", (await RunAsync("x7 node-b True\n", arguments.Split(' '))).Asked, StringComparison.Ordinal);
 
     [Fact]
     public async Task A_negative_answer_has_its_exit_code_and_no_remark_of_kubectl()
@@ -97,6 +97,61 @@ public sealed class KubectlPluginTests : IDisposable
         var run = await RunAsync("negative node-b True\n", "status");
 
         Assert.Equal((1, "not ready\n"), (run.ExitCode, run.Stderr));
+    }
+
+    /// <param name="pod">How its stream breaks: kubectl reports that or not, during the command or already before.</param>
+    [Theory]
+    [InlineData("reset")]
+    [InlineData("silent")]
+    [InlineData("mute")]
+    [InlineData("failing")]
+    [InlineData("released-reset")]
+    public async Task A_broken_stream_gives_no_verdict(string pod)
+    {
+        var run = await RunAsync($"{pod} node-b True\n", "status");
+
+        Assert.Equal(3, run.ExitCode);
+        Assert.Matches("(?m)^fabric: .*kubectl exec", run.Stderr);
+    }
+
+    [Fact]
+    public async Task An_agent_of_the_last_release_gets_only_arguments_that_it_knows()
+    {
+        var run = await RunAsync("released node-b True\n", "status");
+
+        Assert.Equal((0, ""), (run.ExitCode, run.Stderr));
+        Assert.EndsWith("-- fabric status\n", run.Asked, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("--version --mark-success", 100, false)]
+    [InlineData("--mark-success --version", 100, true)]
+    [InlineData("--mark-success status", 3, false)]
+    public async Task In_the_pod_only_success_is_marked(string arguments, int exitCode, bool hasOutput)
+    {
+        var run = await CliBinary.RunAsync("/nonexistent.sock", arguments.Split(' '));
+
+        Assert.Equal((exitCode, hasOutput), (run.ExitCode, run.Stdout.Length > 0));
+    }
+
+    [Theory]
+    [InlineData("check")]
+    [InlineData("convert metallb")]
+    [InlineData("convert cilium")]
+    public async Task Objects_that_kubectl_cuts_off_give_no_verdict(string command)
+    {
+        var run = await RunAsync("{\"items\": [", command.Split(' '));
+
+        Assert.Equal(3, run.ExitCode);
+        Assert.StartsWith("fabric: kubectl's output is incomplete", run.Stderr, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_capture_whose_plan_is_cut_off_gives_no_verdict()
+    {
+        var run = await RunAsync("cut-plan node-b True\n", "capture", "shop/web");
+
+        Assert.Equal((3, "fabric: kubectl exec into pod cut-plan failed\n"), (run.ExitCode, run.Stderr));
     }
 
     [Fact]
@@ -107,8 +162,8 @@ public sealed class KubectlPluginTests : IDisposable
 
         var run = await RunAsync("fabric-node-a1 node-a True\n", "policy", "test", "-f", file, "--delete", "old", "-o=json");
 
-        Assert.Equal((7, ""), (run.ExitCode, run.Stderr));
-        Assert.EndsWith("exec -n fabric-system -i fabric-node-a1 -c fabric-node -- fabric policy test -f - -n shop -o json --delete old\n", run.Asked, StringComparison.Ordinal);
+        Assert.Equal((0, ""), (run.ExitCode, run.Stderr));
+        Assert.EndsWith("exec -n fabric-system -i fabric-node-a1 -c fabric-node -- fabric --mark-success policy test -f - -n shop -o json --delete old\n", run.Asked, StringComparison.Ordinal);
         Assert.Equal(
             """{"apiVersion":"v1","kind":"List","items":[{"apiVersion":"networking.k8s.io/v1","kind":"NetworkPolicy","metadata":{"name":"db"},"spec":{}}]}""",
             await File.ReadAllTextAsync(Path.Combine(_folder.FullName, "input")));
@@ -133,15 +188,22 @@ public sealed class KubectlPluginTests : IDisposable
         await File.WriteAllTextAsync(asked, "");
         var kubectl = Path.Combine(_folder.FullName, "kubectl");
         await File.WriteAllTextAsync(kubectl, $"#!/bin/sh\necho \"$@\" >>{asked}\n" + """
+            succeed() { echo 'command terminated with exit code 100' >&2; exit 100; }
             while [ "${1#--}" != "$1" ]; do shift; done
             [ "$1" != config ] || exec echo shop
+            [ "$1" != auth ] || exec echo yes
             [ "$4" != hanging ] || exec sleep 600
             [ "$4" != failing ] || { echo 'no route to host' >&2; exit 1; }
+            [ "$4" != mute ] || exit 0
+            [ "$5" != cut-plan ] || exec printf '{"planned": {'
+            [ "${4%-reset} $9" != 'released --version' ] || exec echo 0.1.0
+            [ "$9" != --version ] || succeed
             [ "$4" != negative ] || { printf 'not ready\ncommand terminated with exit code 1\n' >&2; exit 1; }
-            [ "$9" != --version ] || exit 0
+            [ "${4#released-}" != reset ] || { echo 'error: unexpected EOF' >&2; exit 1; }
+            [ "$4" != silent ] && [ "$4" != released ] || exit 0
 
             """
-            + $"[ \"$4\" != -i ] || cat >{_folder.FullName}/input\n[ \"$1\" = get ] || exit 7\nprintf '{pods.Replace("\n", "\\n")}'\n");
+            + $"[ \"$4\" != -i ] || cat >{_folder.FullName}/input\n[ \"$1\" = get ] || succeed\nprintf '{pods.Replace("\n", "\\n")}'\n");
         File.SetUnixFileMode(kubectl, UnixFileMode.UserRead | UnixFileMode.UserExecute);
         var plugin = Path.Combine(_folder.FullName, "kubectl-fabric");
         File.CreateSymbolicLink(plugin, CliBinary.FilePath);

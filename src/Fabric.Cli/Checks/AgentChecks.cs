@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Net;
-using System.Text.Json;
 using Fabric.CommandLine;
 using Fabric.CommandLine.Checks;
 using Fabric.CommandLine.Output;
@@ -42,9 +41,10 @@ internal sealed class AgentChecks(Kubectl kubectl, KubectlReader api)
         await Parallel.ForEachAsync(nodes, parallel, async (node, token) =>
         {
             // Ignore the exit code: it is also non-zero if the agent answers that its node is not ready.
-            var (_, output, error) = await kubectl.TryRunAsync(node.AgentExecArgs("fabric", "status", "--output", "json"), token);
-            if (output.StartsWith('{'))
-                _statuses[node.Name] = JsonSerializer.Deserialize(output, AdminJson.Default.StatusResult)!;
+            var command = node.AgentExecArgs("fabric", "status", "--output", "json");
+            var (status, _, error) = await kubectl.ExecJsonAsync(command, AdminJson.Default.StatusResult, token);
+            if (status is not null)
+                _statuses[node.Name] = status;
             else
                 errors[node.Name] = error.Split('\n')[0];
         });

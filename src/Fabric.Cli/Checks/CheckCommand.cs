@@ -54,7 +54,7 @@ internal sealed class CheckCommand(CommonOptions common, Kubectl kubectl)
         var check = new Command(Name,
             $"""
             Checks whether a cluster can run Fabric. Once Fabric is installed, it also sends packets between test pods.
-            Exit code {ExitCode.Failure}: a check failed.
+            Exit code {ExitCode.Failure}: a check failed. {ExitCode.Unreachable}: the connection to the cluster failed.
 
             It runs on your machine, and takes kubectl's connection options such as --context. It deletes its pods when it ends.
             """)

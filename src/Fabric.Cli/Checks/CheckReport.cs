@@ -15,11 +15,12 @@ internal sealed record CheckReport(
 
     public bool Passed => ToExitCode() == ExitCode.Ok;
 
-    /// <summary>A run that could not check all recorded connections has not passed.</summary>
+    /// <summary>A run that could not check all recorded connections, or whose downloads broke, has not passed.</summary>
     public int ToExitCode()
     {
         if (Results.Any(result => result.Status == CheckStatus.Failed))
             return ExitCode.Failure;
-        return Results.Any(result => result is { Check: ConnectionChecks.Name, Status: CheckStatus.Warning }) ? ExitCode.Unreachable : ExitCode.Ok;
+        var isIncomplete = Results.Any(result => result is { Check: ConnectionChecks.Name or PodTraces.DownloadCheck, Status: CheckStatus.Warning });
+        return isIncomplete ? ExitCode.Unreachable : ExitCode.Ok;
     }
 }

@@ -69,11 +69,10 @@ internal sealed class ConnectionChecks(CheckRun run, ClusterNode? agentNode, Dat
 
     private async Task<List<CheckResult>> EvaluateAsync(TemporaryPod pod, UpgradeInput input)
     {
-        var (exitCode, output, error) = await run.Kubectl.TryRunAsync(
-            pod.ExecArgs("fabric-node", UpgradeInput.CommandName), run.Interrupted, JsonSerializer.Serialize(input, UpgradeJson.Default.UpgradeInput));
-        if (exitCode != 0)
+        var (result, exitCode, error) = await run.Kubectl.ExecJsonAsync(pod.ExecArgs("fabric-node", UpgradeInput.CommandName),
+            UpgradeJson.Default.UpgradeResult, run.Interrupted, JsonSerializer.Serialize(input, UpgradeJson.Default.UpgradeInput));
+        if (result is null)
             return [NotChecked(NodeChecks.CommandFailure(Name, exitCode, error).Message)];
-        var result = JsonSerializer.Deserialize(output, UpgradeJson.Default.UpgradeResult)!;
         Cuts = result.Cuts;
         return ResultsOf(result);
     }

@@ -1,4 +1,3 @@
-using System.Text.Json;
 using Fabric.CommandLine;
 using Fabric.Messages;
 
@@ -47,8 +46,8 @@ internal sealed class NodeChecks(CheckRun run, AgentChecks agents, SizingChecks 
             .. group.Where(other => other != node).SelectMany(other => other.Addresses).Select(a => $"--peer-address={a}"),
             .. run.Installation.HasOvsPods && node.AgentPod is null ? ["--installs-ovs"] : Array.Empty<string>(),
         ];
-        var (exitCode, output, error) = await run.Kubectl.TryRunAsync(pod.ExecArgs(command), run.Interrupted, run.Installation.ConfigurationFor(node.Name));
-        return output.StartsWith('{')
-            ? JsonSerializer.Deserialize(output, CheckJson.Default.NodeReport)! : new NodeReport([CommandFailure("host-pods", exitCode, error)], null);
+        var (report, exitCode, error) = await run.Kubectl.ExecJsonAsync(
+            pod.ExecArgs(command), CheckJson.Default.NodeReport, run.Interrupted, run.Installation.ConfigurationFor(node.Name));
+        return report ?? new NodeReport([CommandFailure("host-pods", exitCode, error)], null);
     }
 }

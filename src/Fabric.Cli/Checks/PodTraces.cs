@@ -16,6 +16,8 @@ internal sealed record ProbeTrace(bool IsAnswered, bool EndsAtHost, string Verdi
 /// </summary>
 internal sealed class PodTraces : IAsyncDisposable
 {
+    public const string DownloadCheck = "journal-download";
+
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("fabric-check-");
     private readonly PacketEvaluator _evaluator = PacketEvaluator.ForRecordedFlows();
     private readonly CheckRun _run;
@@ -37,8 +39,10 @@ internal sealed class PodTraces : IAsyncDisposable
         }
         catch (Exception e) when (e is CommandException or HistoryException or JournalException)
         {
-            var remedy = ExecDownload.IsStreamError(e) ? ExecDownload.StreamErrorRemedy : "use the fabric command of the agents' version";
-            traces.Results.Add(CheckResult.Warn("trace", $"the results are not compared with the flows: {e.Message}", remedy));
+            var message = $"the results are not compared with the flows: {e.Message}";
+            traces.Results.Add(ExecDownload.IsStreamError(e)
+                ? CheckResult.Warn(DownloadCheck, message, KubectlExec.Remedy)
+                : CheckResult.Warn("trace", message, "use the fabric command of the agents' version"));
         }
         catch
         {

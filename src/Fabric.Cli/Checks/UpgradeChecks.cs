@@ -1,4 +1,4 @@
-using System.Text.Json;
+using Fabric.CommandLine;
 using Fabric.Messages;
 
 namespace Fabric.Cli;
@@ -34,12 +34,10 @@ internal sealed class UpgradeChecks(CheckRun run, ConnectionChecks connections)
     {
         if (pod.Fault is not null)
             return (null, CheckResult.Fail(Replay, $"the new image does not run: {pod.Fault}", null));
-        var (exitCode, output, error) = await run.Kubectl.TryRunAsync(
-            pod.ExecArgs("fabric-node", "dry-run", "--config", "/dev/stdin", "--host", PodSpecs.HostRoot), run.Interrupted,
-                run.Installation.ConfigurationFor(node.Name));
-        return exitCode == 0
-            ? (JsonSerializer.Deserialize(output, CheckJson.Default.DryRunReport), null)
-            : (null, NodeChecks.CommandFailure(Replay, exitCode, error));
+        var command = pod.ExecArgs("fabric-node", "dry-run", "--config", "/dev/stdin", "--host", PodSpecs.HostRoot);
+        var (report, exitCode, error) = await run.Kubectl.ExecJsonAsync(
+            command, CheckJson.Default.DryRunReport, run.Interrupted, run.Installation.ConfigurationFor(node.Name));
+        return (report, report is null ? NodeChecks.CommandFailure(Replay, exitCode, error) : null);
     }
 
     private static CheckResult[] ResultsOf(DryRunReport report)

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.CommandLine.Help;
 using System.CommandLine.Parsing;
+using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Fabric.Actors;
 using Fabric.CommandLine;
@@ -25,6 +26,16 @@ internal static class FabricCommand
     /// <param name="serveUi">Serves the web UI; null to delegate to a separate program (<see cref="UiCommand"/>).</param>
     public static async Task<int> RunAsync(string[] args, Func<UiRequest, CancellationToken, Task<int>>? serveUi = null)
     {
+        if (args.SequenceEqual(KubectlExec.ProbeArguments))
+            return ExitCode.MarkedOk;
+        if (args is not [KubectlExec.MarkSuccessOption, .. var marked])
+            return await RunReportingAsync(args, serveUi);
+        var exitCode = await RunReportingAsync(marked, serveUi);
+        return exitCode == ExitCode.Ok ? ExitCode.MarkedOk : exitCode;
+    }
+
+    private static async Task<int> RunReportingAsync(string[] args, Func<UiRequest, CancellationToken, Task<int>>? serveUi)
+    {
         try
         {
             if (TeamScope.FromEnvironment() is { } team)
@@ -45,6 +56,12 @@ internal static class FabricCommand
         {
             ProgressLine.WriteMessage($"fabric: {e.Message}");
             return e is HistoryException { IsOvsUnavailable: true } ? ExitCode.Unreachable : ExitCode.Failure;
+        }
+        catch (JsonException e) when (UsesKubectl(Kubectl.FromArgs(args).Others) || KubectlPlugin.IsInvokedAsPlugin())
+        {
+            ProgressLine.WriteMessage($"fabric: kubectl's output is incomplete or not JSON: {KubectlExec.Remedy}, and try again");
+            ProgressLine.WriteMessage(e.Message);
+            return ExitCode.Unreachable;
         }
         catch (OperationCanceledException)
         {

@@ -34,8 +34,10 @@ public sealed class AdminRelay : IAsyncDisposable
 
     public string Path => System.IO.Path.Combine(_folder.FullName, SocketName);
 
+    public static bool IsRelay(string socketPath) => System.IO.Path.GetFileName(socketPath) == SocketName;
+
     /// <summary>How much longer than an agent's own socket this one may take to answer.</summary>
-    public static TimeSpan DelayOf(string socketPath) => System.IO.Path.GetFileName(socketPath) == SocketName ? s_startTime : TimeSpan.Zero;
+    public static TimeSpan DelayOf(string socketPath) => IsRelay(socketPath) ? s_startTime : TimeSpan.Zero;
 
     /// <summary>Copies between the streams and a socket, until the peer closes the socket.</summary>
     public static async Task RelayAsync(string socketPath, Stream input, Stream output, CancellationToken cancellationToken)

@@ -44,6 +44,8 @@ public sealed class AgentClient : IDisposable
     /// <summary>Whether the agent is behind a proxy, so that its files, such as the journal, can't be read on this machine.</summary>
     public bool IsRemote => _prefix.Length > 0;
 
+    private bool IsThroughKubectl => IsRemote || AdminRelay.IsRelay(_socketPath);
+
     /// <summary>The address of an agent whose routes a proxy serves below a path.</summary>
     public static string ProxiedAddress(string proxySocket, string path) => proxySocket + PrefixSeparator + path.TrimStart('/');
 
@@ -101,16 +103,12 @@ public sealed class AgentClient : IDisposable
         try
         {
             using var response = await SendAsync(method, path, deadline.Token, content);
-            return await response.Content.ReadAsByteArrayAsync(deadline.Token);
+            return await ReadBodyAsync(response, deadline.Token);
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
             throw new CommandException(ExitCode.Unreachable,
                 $"{(IsRemote ? "the server" : $"the agent at {_socketPath}")} did not answer within {limit.TotalSeconds:0} s");
-        }
-        catch (HttpIOException e)
-        {
-            throw TruncatedResponse(e);
         }
     }
 
@@ -124,9 +122,9 @@ public sealed class AgentClient : IDisposable
         {
             await response.Content.CopyToAsync(to, cancellationToken);
         }
-        catch (Exception e) when (e is HttpIOException or HttpRequestException { InnerException: HttpIOException })
+        catch (Exception e) when (IsTruncation(e))
         {
-            throw TruncatedResponse((e as HttpIOException ?? (HttpIOException)e.InnerException!));
+            throw TruncatedResponse(e);
         }
     }
 
@@ -162,13 +160,13 @@ public sealed class AgentClient : IDisposable
 
     public void Dispose() => _http.Dispose();
 
-    private static async Task<string?> ReadLineAsync(StreamReader reader, CancellationToken cancellationToken)
+    private async Task<string?> ReadLineAsync(StreamReader reader, CancellationToken cancellationToken)
     {
         try
         {
             return await reader.ReadLineAsync(cancellationToken);
         }
-        catch (HttpIOException e)
+        catch (Exception e) when (IsTruncation(e))
         {
             throw TruncatedResponse(e);
         }
@@ -201,7 +199,19 @@ public sealed class AgentClient : IDisposable
         if (upgrade is null ? response.IsSuccessStatusCode : response.StatusCode == HttpStatusCode.SwitchingProtocols)
             return response;
         using (response)
-            throw ErrorResponse(response.StatusCode, await response.Content.ReadAsByteArrayAsync(cancellationToken));
+            throw ErrorResponse(response.StatusCode, await ReadBodyAsync(response, cancellationToken));
+    }
+
+    private async Task<byte[]> ReadBodyAsync(HttpResponseMessage response, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await response.Content.ReadAsByteArrayAsync(cancellationToken);
+        }
+        catch (Exception e) when (IsTruncation(e))
+        {
+            throw TruncatedResponse(e);
+        }
     }
 
     private async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancellationToken)
@@ -221,6 +231,8 @@ public sealed class AgentClient : IDisposable
 
     private CommandException Unreachable(HttpRequestException e)
     {
+        if (IsThroughKubectl)
+            return TruncatedResponse(e);
         var socket = e.InnerException as SocketException;
         var (reason, advice) = socket?.SocketErrorCode switch
         {
@@ -269,8 +281,13 @@ public sealed class AgentClient : IDisposable
         }
     }
 
-    private static CommandException TruncatedResponse(HttpIOException e) =>
-        new(ExitCode.Unreachable, "the agent stopped or failed before its answer was complete; its log says why", e);
+    /// <summary>Whether the connection has ended or was reset. HttpContent wraps such an error, and also that of a file to which it copies.</summary>
+    private static bool IsTruncation(Exception e) =>
+        (e is HttpRequestException ? e.InnerException : e) is HttpIOException or IOException { InnerException: SocketException };
+
+    private CommandException TruncatedResponse(Exception e) => new(ExitCode.Unreachable, IsThroughKubectl
+        ? $"the connection through kubectl ended before the answer was complete: {KubectlExec.Remedy}, and try again"
+        : "the agent stopped or failed before its answer was complete; its log says why", e);
 
     private static CommandException InvalidResponse(string path, JsonException? e) => new(ExitCode.Failure,
         $"fabric {BuildVersion.Text} can't read the agent's answer to {path}: use the fabric command of the agent's version", e);

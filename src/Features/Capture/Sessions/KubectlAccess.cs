@@ -33,10 +33,10 @@ internal sealed class KubectlAccess(Kubectl kubectl) : IClusterAccess
         try
         {
             var errors = planner.StandardError.ReadToEndAsync(CancellationToken.None);
-            await planner.StandardInput.WriteLineAsync(JsonSerializer.Serialize(query, CaptureMessageJson.Default.CaptureQuery).AsMemory(), cancellationToken);
+            await SendAsync(planner, query, cancellationToken);
             var hasPlanned = false;
-            // The help of an earlier release is no JSON.
-            while (await planner.StandardOutput.ReadLineAsync(cancellationToken) is ['{', ..] line)
+            // The help of an earlier release is no JSON, and neither is a line at which the stream broke.
+            while (await planner.StandardOutput.ReadLineAsync(cancellationToken) is { } line && KubectlExec.IsCompleteObject(line))
             {
                 var message = AgentClient.Deserialize(line, CaptureMessageJson.Default.PlannerMessage);
                 yield return message.Planned ?? throw new CommandException(message.ExitCode, $"{message.Error}".Split('\n'));
@@ -63,6 +63,18 @@ internal sealed class KubectlAccess(Kubectl kubectl) : IClusterAccess
     {
         foreach (var relay in _relays)
             await relay.DisposeAsync();
+    }
+
+    private static async Task SendAsync(Process planner, CaptureQuery query, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await planner.StandardInput.WriteLineAsync(JsonSerializer.Serialize(query, CaptureMessageJson.Default.CaptureQuery).AsMemory(), cancellationToken);
+        }
+        catch (IOException)
+        {
+            // kubectl has already exited, and its standard error says why.
+        }
     }
 
     private static CommandException PlannerFailure(string pod, string errors) => errors.Contains($"'{PlannerCommand.Name}'", StringComparison.Ordinal)
