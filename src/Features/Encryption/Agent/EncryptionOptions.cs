@@ -21,6 +21,9 @@ public sealed record EncryptionOptions(EncryptionMode Mode, int Port, TimeSpan? 
     /// <summary>How long an old key must be without handshakes before it is deleted. By default that proves that no peer uses it.</summary>
     public TimeSpan KeyOverlap { get; init; } = WireGuardLayout.MaxHandshakeInterval;
 
+    /// <summary>Whether no option asks for strict mode, so that it gives way to a migration.</summary>
+    public bool IsStrictByDefault { get; init; }
+
     public bool IsOn => Mode != EncryptionMode.Off;
 
     public int LastPort => Port + WireGuardLayout.DeviceCount - 1;
@@ -30,7 +33,8 @@ public sealed record EncryptionOptions(EncryptionMode Mode, int Port, TimeSpan? 
     public static OptionSpec[] Specs =>
     [
         new("encryption", "off|wireguard", "Encrypt pod traffic between nodes. Encrypted traffic is tunneled in every routing mode.", "off"),
-        new("encryption-strict", "on|off", "Drop pod traffic between nodes that is not encrypted.", "off"),
+        new("encryption-strict", "auto|on|off", "Drop pod traffic between nodes that is not encrypted.", "auto",
+            "auto: on with --encryption wireguard, except during a migration with --flannel-peers or --k-vswitch-peers"),
         new("encryption-strict-delay", "DURATION", "How long encryption must be active on all nodes of a running cluster before strict mode begins.", "30s"),
         new("wireguard-port", "PORT", "The first of WireGuard's four UDP ports.", $"{DefaultPort}"),
         new("wireguard-key-lifetime", "AGE|off", "The age at which this node replaces its WireGuard key.", "30d"),
@@ -42,12 +46,14 @@ public sealed record EncryptionOptions(EncryptionMode Mode, int Port, TimeSpan? 
 
     internal static EncryptionOptions Read(OptionValues values)
     {
-        var (isOn, isStrict) = (values.OneOf("encryption", "off", "wireguard") == "wireguard", values.IsOn("encryption-strict"));
-        if (isStrict && !isOn)
+        var isOn = values.OneOf("encryption", "off", "wireguard") == "wireguard";
+        var strict = values.OneOf("encryption-strict", "auto", "on", "off");
+        if (strict == "on" && !isOn)
             values.Fail("encryption-strict", "it would drop all pod traffic between nodes; set --encryption wireguard");
-        return new EncryptionOptions(!isOn ? EncryptionMode.Off : isStrict ? EncryptionMode.Strict : EncryptionMode.On,
+        return new EncryptionOptions(!isOn ? EncryptionMode.Off : strict == "off" ? EncryptionMode.On : EncryptionMode.Strict,
             values.Number("wireguard-port", 1, WireGuardLayout.MaxPort), ReadLifetime(values))
         {
+            IsStrictByDefault = isOn && strict == "auto",
             StrictDelay = values.Duration("encryption-strict-delay", TimeSpan.FromSeconds(1), TimeSpan.FromHours(1)),
             KeyOverlap = values.Duration("wireguard-key-overlap", TimeSpan.FromSeconds(1), MaxKeyOverlap),
         };
@@ -79,6 +85,14 @@ public static class EncryptionOptionsAccess
 {
     extension(NodeOptions options)
     {
-        public EncryptionOptions Encryption => options.Get<EncryptionOptions>();
+        /// <remarks>The options of a migration are read after these, so only here is it known whether there are peers that can't encrypt.</remarks>
+        public EncryptionOptions Encryption
+        {
+            get
+            {
+                var configured = options.Get<EncryptionOptions>();
+                return configured.IsStrictByDefault && options.HasForeignPeers ? configured with { Mode = EncryptionMode.On } : configured;
+            }
+        }
     }
 }

@@ -4,7 +4,7 @@ using static Fabric.EndToEnd.EncryptedNodes;
 
 namespace Fabric.EndToEnd;
 
-public sealed class OtherProgramsLab() : EndToEndLab(2, [("lease-duration", "60s"), ("encryption", "wireguard"), .. Options])
+public sealed class OtherProgramsLab() : EndToEndLab(2, [("lease-duration", "60s"), ("encryption", "wireguard"), ("encryption-strict", "off"), .. Options])
 {
     protected override string? Missing => base.Missing ?? EncryptedNodes.Missing;
 }

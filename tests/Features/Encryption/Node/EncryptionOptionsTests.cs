@@ -19,6 +19,18 @@ public sealed class EncryptionOptionsTests
     }
 
     [Theory]
+    [InlineData("encryption", "wireguard", EncryptionMode.Strict)]
+    [InlineData("encryption", "off", EncryptionMode.Off)]
+    [InlineData("encryption-strict", "off", EncryptionMode.On)]
+    [InlineData("k-vswitch-peers", "on", EncryptionMode.On)]
+    public void Encryption_is_strict_unless_the_options_or_a_migration_opt_out(string name, string value, EncryptionMode mode)
+    {
+        var flags = new Dictionary<string, string> { ["encryption"] = "wireguard", ["kubernetes"] = "in-cluster", [name] = value };
+
+        Assert.Equal(mode, Good([.. flags.Select(flag => (flag.Key, flag.Value))]).Encryption.Mode);
+    }
+
+    [Theory]
     [InlineData("datapath-type", "netdev", "the userspace datapath bypasses the kernel's WireGuard")]
     [InlineData("encryption", "off", "it would drop all pod traffic between nodes")]
     [InlineData("overlay-port", "61823", "WireGuard needs the ports 61820 to 61823")]

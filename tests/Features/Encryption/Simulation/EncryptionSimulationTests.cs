@@ -38,6 +38,22 @@ public sealed class EncryptionSimulationTests
     });
 
     [Fact]
+    public void Every_packet_arrives_encrypted_while_a_cluster_becomes_strict_node_by_node_and_is_rolled_back() => Play(2, (world, _) =>
+    {
+        SwitchOn(world, EncryptionMode.On);
+        foreach (var mode in (EncryptionMode[])[EncryptionMode.Strict, EncryptionMode.On])
+        {
+            foreach (var machine in world.Cluster.Machines)
+            {
+                machine.Encryption = machine.Encryption with { Mode = mode };
+                machine.CrashAgent(TimeSpan.FromSeconds(5));
+                world.Await(() => machine.WireGuard.Setup.IsStrict == (mode == EncryptionMode.Strict) ? null : $"{machine.Spec.Name} keeps its mode");
+            }
+            world.Settle(mode);
+        }
+    });
+
+    [Fact]
     public void A_key_is_replaced_at_its_age_but_stays_while_a_peer_without_an_agent_uses_it() => Play(2, (world, run) =>
     {
         var (rotating, stopped) = (world.Cluster.Machines[0], world.Cluster.Machines[1]);
