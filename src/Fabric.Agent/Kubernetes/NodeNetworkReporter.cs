@@ -12,9 +12,8 @@ namespace Fabric.Agent.Kubernetes;
 
 /// <summary>Keeps this node's NodeNetwork up to date. <c>kubectl get nodenetworks</c> gives an overview of the fabric.</summary>
 /// <remarks>
-/// It is written only when something has changed, and on average at most every 30 s, so a thousand healthy nodes write nothing. It is also written when another
-/// agent has marked this one as absent (<see cref="AgentAbsence"/>), so the object is watched. It belongs to the Node and is deleted with it. Lives on the
-/// event loop.
+/// It is written when something has changed, on average at most every 30 s, and else only as a heartbeat. It is also written when another agent has marked
+/// this one as absent (<see cref="AgentAbsence"/>), so the object is watched. It belongs to the Node and is deleted with it. Lives on the event loop.
 /// </remarks>
 /// <param name="jitter">Returns a random number from 0 to 1 that spreads out the nodes' watch retries.</param>
 public sealed class NodeNetworkReporter(
@@ -23,6 +22,11 @@ public sealed class NodeNetworkReporter(
 {
     /// <summary>The token bucket's size: this many condition transitions are written without delay, because users and programs wait for them.</summary>
     private const int Burst = 5;
+
+    /// <summary>The heartbeats of all nodes together. Their leases take most of what the API server is asked at rest.</summary>
+    private const int MaxHeartbeatsPerSecond = 10;
+
+    private static readonly TimeSpan MinHeartbeatInterval = TimeSpan.FromMinutes(1);
 
     /// <summary>The time to earn one token. Changes other than condition transitions wait this long after the last write.</summary>
     public static TimeSpan WriteInterval { get; } = TimeSpan.FromSeconds(30);
@@ -40,6 +44,14 @@ public sealed class NodeNetworkReporter(
     private (double Tokens, long At) _bucket = (Burst, queues.Time.GetTimestamp());
     private NodeNetworkStatus? _written;
     private string? _handledMarkVersion;
+
+    /// <summary>How often an unchanged status is written. Its age is the only sign of life if no leader is left to mark absent agents.</summary>
+    public static TimeSpan HeartbeatIntervalOf(PeerCounts peers)
+    {
+        var nodes = 1 + peers.Up + peers.Leaving + peers.Joining + peers.Unreachable + peers.Down;
+        var interval = TimeSpan.FromSeconds(1) * nodes / MaxHeartbeatsPerSecond;
+        return interval > MinHeartbeatInterval ? interval : MinHeartbeatInterval;
+    }
 
     /// <summary>Keeps the object up to date until cancelled, and then marks the agent as stopped.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
@@ -85,7 +97,8 @@ public sealed class NodeNetworkReporter(
         var agent = readStatus();
         var status = NodeNetworkReport.Of(agent, node, mark?.Status ?? _written);
         var newTokens = _time.GetElapsedTime(_bucket.At) / WriteInterval;
-        var isDue = _written is null || (_bucket.Tokens + newTokens >= 1 && !StatusesOf(status).SequenceEqual(StatusesOf(_written)))
+        var isHeartbeatDue = _time.GetElapsedTime(_bucket.At) >= HeartbeatIntervalOf(status.Peers);
+        var isDue = _written is null || isHeartbeatDue || (_bucket.Tokens + newTokens >= 1 && !StatusesOf(status).SequenceEqual(StatusesOf(_written)))
             || (newTokens >= 1 && (mark is not null || IsOutdated() || !NodeNetworkReport.AreEquivalent(status, _written)));
         if (!isDue)
             return WorkResult.RequeueAfter(agent.Readiness.IsReady ? PollInterval : PollIntervalUntilReady);

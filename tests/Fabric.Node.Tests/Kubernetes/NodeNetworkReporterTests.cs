@@ -38,6 +38,37 @@ public sealed class NodeNetworkReporterTests
     }, TimeSpan.FromMinutes(10));
 
     [Fact]
+    public void An_unchanged_status_is_written_once_a_minute_as_a_heartbeat() => SimulatedLoop.Run(async time =>
+    {
+        var api = new ObservedApi(time);
+        api.Api.State.Load([Path.Combine(AppContext.BaseDirectory, "crds", "nodenetworks.yaml")]);
+        await api.MakeNodeAsync("node-a");
+        var node = SampleOptions.Parameters("node-a");
+        var own = new OwnNode(api.Api, node.Options.NodeName, time, api.Log<OwnNode>());
+        var reporter = new NodeNetworkReporter(
+            api.Api, own, node, () => NodeNetworkReportTests.Facts() with { At = time.GetUtcNow() }, new WorkQueues(time), api.Log<NodeNetworkReporter>());
+        using var ending = new CancellationTokenSource();
+        Task[] work = [own.RunAsync(ending.Token), reporter.RunAsync(ending.Token)];
+        await Task.Delay(TimeSpan.FromSeconds(30), time);
+        var writes = api.Writes;
+
+        await Task.Delay(TimeSpan.FromMinutes(5), time);
+
+        var status = (await api.Api.GetAsync(NodeNetworkObject.Resource, null, "node-a", default)).Status!;
+        Assert.Equal(5, api.Writes - writes);
+        Assert.InRange(time.GetUtcNow() - status.LastUpdated, TimeSpan.Zero, TimeSpan.FromMinutes(1));
+        ending.Cancel();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => Task.WhenAll(work));
+    }, TimeSpan.FromMinutes(10));
+
+    [Theory]
+    [InlineData(1, 60)]
+    [InlineData(600, 60)]
+    [InlineData(5000, 500)]
+    public void All_nodes_together_write_at_most_ten_heartbeats_a_second(int nodes, int seconds) =>
+        Assert.Equal(TimeSpan.FromSeconds(seconds), NodeNetworkReporter.HeartbeatIntervalOf(new PeerCounts(nodes - 1, 0, 0, 0, 0, 0)));
+
+    [Fact]
     public void A_NodeNetwork_that_a_quota_rejected_is_created_later() => SimulatedLoop.Run(async time =>
     {
         var api = new ObservedApi(time);
@@ -115,7 +146,7 @@ public sealed class NodeNetworkReporterTests
         Assert.Equal("PodsAttach", ready.Reason);
         Assert.True(ready.LastTransitionTime > since, $"{ready} since {since}");
         var writes = api.Writes;
-        await Task.Delay(TimeSpan.FromMinutes(5), time);
+        await Task.Delay(TimeSpan.FromSeconds(50), time);
         Assert.Equal(writes, api.Writes);
         ending.Cancel();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => Task.WhenAll(work));
