@@ -34,6 +34,9 @@ public sealed class Informer<T, TCached>(IKubernetesApi api, ResourceKind<T> kin
     /// <summary>How long a confirmed version is offered as a snapshot. API servers confirm it with a bookmark about every minute.</summary>
     private static readonly TimeSpan MaxSnapshotAge = TimeSpan.FromMinutes(3);
 
+    /// <summary>The kind in the version that was listed last.</summary>
+    private ResourceKind<T> _served = kind with { };
+
     private CachedList<T>? _cachedList;
     private string? _version;
     private long? _confirmedAt;
@@ -171,15 +174,21 @@ public sealed class Informer<T, TCached>(IKubernetesApi api, ResourceKind<T> kin
 
     private async Task<string?> ListAsync(Action<ObjectKey, TCached> add, CancellationToken cancellationToken)
     {
-        var page = ListsFromCache ? await (_cachedList ??= new(api, kind, query, time)).TryReadAsync(cancellationToken) : null;
-        page ??= await api.ListAsync(kind, query, PageSize, continueFrom: null, resourceVersion: null, cancellationToken);
+        ObjectPage<T> page = null!;
+        await kind.InServedVersionAsync(async served =>
+        {
+            if (served.Version != _served.Version)
+                (_served, _cachedList) = (served, null);
+            var cached = ListsFromCache ? await (_cachedList ??= new(api, served, query, time)).TryReadAsync(cancellationToken) : null;
+            page = cached ?? await api.ListAsync(served, query, PageSize, continueFrom: null, resourceVersion: null, cancellationToken);
+        });
         while (true)
         {
             foreach (var o in page.Items)
                 add(ObjectKey.Of(o), transform(o));
             if (page.Continue is null)
                 return page.ResourceVersion;
-            page = await api.ListAsync(kind, query, PageSize, page.Continue, resourceVersion: null, cancellationToken);
+            page = await api.ListAsync(_served, query, PageSize, page.Continue, resourceVersion: null, cancellationToken);
         }
     }
 
@@ -205,7 +214,7 @@ public sealed class Informer<T, TCached>(IKubernetesApi api, ResourceKind<T> kin
         using var ended = new CancellationTokenSource();
         try
         {
-            await foreach (var e in api.WatchAsync(kind, query, _version!, Accepted, cancellationToken))
+            await foreach (var e in api.WatchAsync(_served, query, _version!, Accepted, cancellationToken))
                 Apply(e);
         }
         finally
@@ -257,33 +266,33 @@ public sealed class Informer<T, TCached>(IKubernetesApi api, ResourceKind<T> kin
     /// <returns>Why the definition can't be watched, or null.</returns>
     private async Task<KubernetesException?> WaitForKindAsync(KubernetesException notFound, CancellationToken cancellationToken)
     {
-        var (definitions, byName) = (CustomResourceDefinitionObject.Resource, new ObjectQuery(FieldSelector: $"metadata.name={kind}"));
+        var (definitions, byName) = (CustomResourceDefinitionObject.Resource, ServedVersions.DefinitionQuery(kind));
         var isAbsent = false;
         try
         {
             var crds = await api.ListAsync(definitions, byName, limit: 0, continueFrom: null, resourceVersion: null, cancellationToken);
-            if (crds.Items.Any(definition => definition.Serves(kind.Version)))
+            if (crds.Items.SelectMany(definition => definition.ServedVersions).Any(kind.Versions.Contains))
             {
-                // This API server is starting or stale.
+                // This API server is starting or stale, or has just stopped serving the version that was watched.
                 RecordFault(notFound);
                 return null;
             }
             isAbsent = true;
-            HandleMissingKind(notFound);
+            if (ServedVersions.FindUnsupported(kind, crds.Items) is { } unsupported)
+                RecordFault(unsupported);
+            else
+                HandleMissingKind(notFound);
             await foreach (var e in api.WatchAsync(definitions, byName, crds.ResourceVersion, onAccepted: null, cancellationToken))
             {
                 _attempts = 0;
-                if (e is WatchEvent<CustomResourceDefinitionObject>.Upserted upserted && upserted.Object.Serves(kind.Version))
+                if (e is WatchEvent<CustomResourceDefinitionObject>.Deleted or WatchEvent<CustomResourceDefinitionObject>.Upserted)
                     break;
             }
             return null;
         }
         catch (KubernetesException e)
         {
-            // The ClusterRole of an earlier release does not allow reading definitions.
-            if (e.Fault == ApiFault.Forbidden)
-                HandleMissingKind(notFound);
-            else if (!isAbsent)
+            if (!isAbsent)
                 RecordFault(e);
             return e;
         }

@@ -65,6 +65,9 @@ public enum ApiFault
     /// <summary>404: no such object, or no such kind: its CRD is not installed.</summary>
     NotFound,
 
+    /// <summary>404 for a kind that is installed, but served only in versions that Fabric can't read.</summary>
+    UnsupportedVersion,
+
     /// <summary>409 on create: an object with that name exists. Only the Status reason identifies this case, not the HTTP code.</summary>
     AlreadyExists,
 

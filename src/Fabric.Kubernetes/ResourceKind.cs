@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Text.Json.Serialization.Metadata;
 
 namespace Fabric.Kubernetes;
@@ -7,6 +8,9 @@ namespace Fabric.Kubernetes;
 /// <param name="Plural">Lower case, as in the path.</param>
 public abstract record ResourceKind(string Group, string Version, string Kind, string Plural, bool IsNamespaced)
 {
+    /// <summary>The versions that Fabric reads, the preferred one first. They have the same schema, and a cluster may serve any of them.</summary>
+    public ImmutableArray<string> Versions { get; init; } = [Version];
+
     public string ApiVersion => Group.Length == 0 ? Version : $"{Group}/{Version}";
 
     /// <summary>The path of a collection, or of one object in it, from the server's root.</summary>

@@ -68,8 +68,13 @@ public sealed record FlowOwnerKind(string Kind, Func<IKubernetesApi, FlowRefusal
         {
             // The agent has permission to list all of these kinds, but not to get all of them.
             var query = new ObjectQuery(refusal.Namespace, FieldSelector: $"metadata.name={refusal.Name}");
-            var page = await api.ListAsync(kind, query, 1, null, null, cancellationToken);
-            return page.Items is [var found, ..] ? new InvolvedObject(kind.ApiVersion, kind.Kind, refusal.Name, refusal.Namespace, found.Metadata.Uid) : null;
+            InvolvedObject? involved = null;
+            await kind.InServedVersionAsync(async served =>
+            {
+                if ((await api.ListAsync(served, query, 1, null, null, cancellationToken)).Items is [var found, ..])
+                    involved = new InvolvedObject(served.ApiVersion, kind.Kind, refusal.Name, refusal.Namespace, found.Metadata.Uid);
+            });
+            return involved;
         }
         catch (KubernetesException e) when (e.Fault == ApiFault.NotFound)
         {

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
 
 namespace Fabric.Kubernetes;
 
@@ -8,9 +9,11 @@ public sealed record CustomResourceDefinitionObject(ObjectMeta Metadata, Definit
     public static ResourceKind<CustomResourceDefinitionObject> Resource { get; } = new("apiextensions.k8s.io", "v1", "CustomResourceDefinition",
         "customresourcedefinitions", IsNamespaced: false, KubernetesJson.Default.CustomResourceDefinitionObject);
 
-    /// <summary>Whether an API server that is up to date serves this version of the kind.</summary>
-    public bool Serves(string version) => Metadata.DeletionTimestamp is null && (Spec?.Versions ?? []).Any(v => v.Name == version && v.Served)
-        && (Status?.Conditions ?? []).Any(c => c is { Type: "Established", Status: "True" });
+    /// <summary>The versions of the kind that an API server serves if it is up to date.</summary>
+    [JsonIgnore]
+    public IEnumerable<string> ServedVersions => IsEstablished ? (Spec?.Versions ?? []).Where(v => v.Served).Select(v => v.Name) : [];
+
+    private bool IsEstablished => Metadata.DeletionTimestamp is null && (Status?.Conditions ?? []).Any(c => c is { Type: "Established", Status: "True" });
 }
 
 public sealed record DefinitionSpec(ImmutableArray<DefinitionVersion>? Versions);

@@ -17,7 +17,7 @@ public sealed class CheckDiagnosisTests(GuideLab lab) : IClassFixture<GuideLab>
           scope: Cluster
           names: {kind: ClusterNetworkPolicy, plural: clusternetworkpolicies}
           versions:
-            - {name: v1alpha2, served: true, storage: true, subresources: {status: {}},
+            - {name: v1beta1, served: true, storage: true, subresources: {status: {}},
                schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}}
         """;
 
@@ -77,7 +77,7 @@ public sealed class CheckDiagnosisTests(GuideLab lab) : IClassFixture<GuideLab>
     private void DenyAll(string tier)
     {
         lab.Cluster.Apply($$$"""
-            apiVersion: policy.networking.k8s.io/v1alpha2
+            apiVersion: policy.networking.k8s.io/v1beta1
             kind: ClusterNetworkPolicy
             metadata: {name: default-deny}
             spec:

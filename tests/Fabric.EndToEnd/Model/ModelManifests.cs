@@ -99,7 +99,7 @@ internal static class ModelManifests
 
     private static object ClusterPolicy(string name, ModelPolicy policy) => new
     {
-        apiVersion = "policy.networking.k8s.io/v1alpha2",
+        apiVersion = "policy.networking.k8s.io/v1beta1",
         kind = "ClusterNetworkPolicy",
         metadata = new { name },
         spec = new

@@ -58,7 +58,7 @@ internal sealed class PolicyFaultReporter
             if (summary.Definition.Problems.Length > 0)
                 await WarningEvents.WriteAsync(api, _node, involved, Reason, FormatProblems(summary.Definition), _time.GetUtcNow(), cancellationToken);
             if (PolicyStatusObject.ResourceOf(policy) is { } resource)
-                await WriteConditionAsync(api, resource, policy, summary, cancellationToken);
+                await resource.InServedVersionAsync(served => WriteConditionAsync(api, served, policy, summary, cancellationToken));
         }
         catch (KubernetesException e) when (e.Fault is ApiFault.NotFound or ApiFault.Invalid)
         {

@@ -14,7 +14,7 @@ internal sealed record PolicyStatusObject(ObjectMeta Metadata, PolicyStatus? Sta
     /// <returns>Null if this kind of policy has no status.</returns>
     public static ResourceKind<PolicyStatusObject>? ResourceOf(PolicyRef policy) =>
         PolicyKinds.Named(policy.Kind) is { } kind && kind != NetworkPolicyObject.Resource && kind != MultiNetworkPolicyObject.Resource
-            ? new(kind.Group, kind.Version, kind.Kind, kind.Plural, kind.IsNamespaced, PolicyStatusJson.Default.PolicyStatusObject)
+            ? new(kind.Group, kind.Version, kind.Kind, kind.Plural, kind.IsNamespaced, PolicyStatusJson.Default.PolicyStatusObject) { Versions = kind.Versions }
             : null;
 
     public static ObjectCondition Condition(PolicyDefinition policy, DateTimeOffset at) => policy.Problems.IsEmpty

@@ -25,13 +25,13 @@ public sealed record NetworkPolicyObject(ObjectMeta Metadata, JsonElement? Spec 
         "networking.k8s.io", "v1", "NetworkPolicy", "networkpolicies", IsNamespaced: true, PolicyObjectJson.Default.NetworkPolicyObject);
 }
 
-/// <summary>A ClusterNetworkPolicy (policy.networking.k8s.io/v1alpha2).</summary>
+/// <summary>A ClusterNetworkPolicy (policy.networking.k8s.io).</summary>
 /// <param name="Spec"><inheritdoc cref="NetworkPolicyObject" path="/param[@name='Spec']"/></param>
 public sealed record ClusterNetworkPolicyObject(ObjectMeta Metadata, JsonElement? Spec = null) : IApiObject
 {
     public static ResourceKind<ClusterNetworkPolicyObject> Resource { get; } = new(
-        "policy.networking.k8s.io", "v1alpha2", "ClusterNetworkPolicy", "clusternetworkpolicies", IsNamespaced: false,
-        PolicyObjectJson.Default.ClusterNetworkPolicyObject);
+        "policy.networking.k8s.io", "v1beta1", "ClusterNetworkPolicy", "clusternetworkpolicies", IsNamespaced: false,
+        PolicyObjectJson.Default.ClusterNetworkPolicyObject) { Versions = ["v1beta1", "v1alpha2"] };
 }
 
 /// <summary>A MultiNetworkPolicy (k8s.cni.cncf.io/v1beta1).</summary>

@@ -5,7 +5,7 @@ using Fabric.Messages;
 
 namespace Fabric.Policy;
 
-/// <summary>Reads the spec of a ClusterNetworkPolicy (policy.networking.k8s.io/v1alpha2).</summary>
+/// <summary>Reads the spec of a ClusterNetworkPolicy (policy.networking.k8s.io/v1beta1).</summary>
 /// <remarks>
 /// A rule matches only what its object clearly specifies: invalid parts match nothing. For fields that may come from a newer API version, the API requires
 /// failing closed: an Accept rule then matches nothing at all, and a Deny or Pass rule denies everything. A policy without a tier, priority or subject has

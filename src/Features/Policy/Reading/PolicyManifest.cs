@@ -15,8 +15,9 @@ public static partial class PolicyManifest
         if (o.ValueKind != JsonValueKind.Object || PolicyKinds.Named(Text(o, "kind")) is not { } kind)
             return null;
         var problems = new ProblemList();
-        if (Text(o, "apiVersion") is var version && version != kind.ApiVersion)
-            problems.Add(new PolicyProblem("apiVersion", version, $"must be {kind.ApiVersion}, the only version of {kind.Kind} that Fabric enforces"));
+        var supported = kind.Versions.Select(version => $"{kind.Group}/{version}").ToList();
+        if (Text(o, "apiVersion") is var apiVersion && !supported.Contains(apiVersion))
+            problems.Add(new PolicyProblem("apiVersion", apiVersion, $"must be {string.Join(" or ", supported)}: Fabric enforces no other version of {kind.Kind}"));
         foreach (var unknown in o.EnumerateObject().Select(f => f.Name).Except(["apiVersion", "kind", "metadata", "spec", "status"]))
             problems.Add(new PolicyProblem(unknown, "set", "there is no such field; it may belong in spec. Known fields: apiVersion, kind, metadata, spec"));
         var metadata = ReadMetadata(new ObjectField("metadata", Field(o, "metadata"), problems), kind.IsNamespaced ? ns : null);

@@ -27,7 +27,7 @@ public sealed record EvaluatedKind(string Name, string Group, string Version, st
     public static ImmutableArray<EvaluatedKind> All { get; } =
     [
         new("NetworkPolicy", "networking.k8s.io", "v1", "networkpolicies", KindRole.Policy, "netpol"),
-        new("ClusterNetworkPolicy", "policy.networking.k8s.io", "v1alpha2", "clusternetworkpolicies", KindRole.Policy, "cnp", IsNamespaced: false),
+        new("ClusterNetworkPolicy", "policy.networking.k8s.io", "v1beta1", "clusternetworkpolicies", KindRole.Policy, "cnp", IsNamespaced: false),
         new("MultiNetworkPolicy", "k8s.cni.cncf.io", "v1beta1", "multi-networkpolicies", KindRole.Policy),
         new("TrafficPolicy", FabricGroup, "v1alpha1", "trafficpolicies", KindRole.Policy, "fpolicy"),
         new("ClusterTrafficPolicy", FabricGroup, "v1alpha1", "clustertrafficpolicies", KindRole.Policy, "fcpolicy", IsNamespaced: false),

@@ -50,8 +50,11 @@ public sealed class LiveObjects
         {
             var query = kind.Role == KindRole.EndpointSlice ? s_manualSlices : ObjectQuery.All;
             var mayBeForbidden = kind is { Role: KindRole.Workload } or { Role: KindRole.Policy, Group: EvaluatedKind.FabricGroup };
-            if (await TryAsync(() => ForEachAsync(ResourceOf(kind), query, raw => live.Add(kind, raw, named)), mayBeForbidden))
+            var resource = ResourceOf(kind);
+            if (await TryAsync(() => resource.InServedVersionAsync(served => ForEachAsync(served, query, raw => live.Add(kind, raw, named))), mayBeForbidden))
                 live.ListedKinds.Add(kind.Name);
+            else if (kind.Role == KindRole.Policy)
+                await TryAsync(() => ThrowIfUnsupportedAsync(api, resource, cancellationToken), mayBeForbidden: true);
         }
         var pod = EvaluatedKind.Named(EvaluatedKind.Pod)!;
         foreach (var id in named.Where(id => id.Kind == pod.Name))
@@ -75,7 +78,18 @@ public sealed class LiveObjects
         ?? service.Annotations?.GetValueOrDefault("service.kubernetes.io/topology-mode")) is "Auto" or "auto";
 
     private static ResourceKind<RawObject> ResourceOf(EvaluatedKind kind) =>
-        new(kind.Group, kind.Version, kind.Name, kind.Plural, kind.IsNamespaced, RawObjectJson.Default.RawObject);
+        new(kind.Group, kind.Version, kind.Name, kind.Plural, kind.IsNamespaced, RawObjectJson.Default.RawObject)
+        {
+            Versions = PolicyKinds.Named(kind.Name)?.Versions ?? [kind.Version],
+        };
+
+    /// <summary>An answer that left out the policies of an installed kind would be wrong.</summary>
+    private static async Task ThrowIfUnsupportedAsync(IKubernetesReader api, ResourceKind kind, CancellationToken cancellationToken)
+    {
+        var definitions = await api.ListAsync(CustomResourceDefinitionObject.Resource, ServedVersions.DefinitionQuery(kind), 0, null, null, cancellationToken);
+        if (ServedVersions.FindUnsupported(kind, definitions.Items) is { } unsupported)
+            throw unsupported;
+    }
 
     /// <param name="mayBeForbidden">The role of an earlier release does not permit reading workloads or TrafficPolicies.</param>
     /// <returns>False if the kind is not installed, or is forbidden.</returns>

@@ -71,7 +71,7 @@ public sealed class TeamIsolationTests(TeamLab lab, ITestOutputHelper output) : 
             endpoints: [{addresses: ['{{_other.AddressOf(Peer)}}']}]
             ports: [{name: {{Marker}}, port: 8080}]
             ---
-            apiVersion: policy.networking.k8s.io/v1alpha2
+            apiVersion: policy.networking.k8s.io/v1beta1
             kind: ClusterNetworkPolicy
             metadata: {name: guard-{{_own.Ns}} }
             spec:

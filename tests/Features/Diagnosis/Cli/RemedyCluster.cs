@@ -25,7 +25,7 @@ public sealed class RemedyCluster : IDisposable
           group: policy.networking.k8s.io
           scope: Cluster
           names: {kind: ClusterNetworkPolicy, plural: clusternetworkpolicies}
-          versions: [{name: v1alpha2, served: true, storage: true, schema: {openAPIV3Schema: {type: object}}}]
+          versions: [{name: v1beta1, served: true, storage: true, schema: {openAPIV3Schema: {type: object}}}]
         """;
 
     private readonly Lazy<LabKubernetes> _server = new(() => LabKubernetes.Start());
@@ -38,7 +38,7 @@ public sealed class RemedyCluster : IDisposable
         if (!_hasObjects)
         {
             server.Apply($"---\n{Objects}");
-            server.Apply("apiVersion: policy.networking.k8s.io/v1alpha2\nkind: ClusterNetworkPolicy\nmetadata: {name: lockdown}");
+            server.Apply("apiVersion: policy.networking.k8s.io/v1beta1\nkind: ClusterNetworkPolicy\nmetadata: {name: lockdown}");
             server.Kubectl("apply", "-f", Path.Combine(LabCheckout.Root, "k8s", "base", "crds", "trafficpolicies.yaml"));
             server.Kubectl("wait", "--for=condition=Established", "crd", "--all");
             server.Apply("apiVersion: fabric.cni.dev/v1alpha1\nkind: TrafficPolicy\nmetadata: {name: block, namespace: shop}\nspec: {podSelector: {}}");

@@ -159,7 +159,7 @@ public sealed class PolicyIncidentTests(IncidentLab lab, ITestOutputHelper outpu
         Put("Accept");
 
         void Put(string action) => scene.Lab.Server.Apply($$"""
-            apiVersion: policy.networking.k8s.io/v1alpha2
+            apiVersion: policy.networking.k8s.io/v1beta1
             kind: ClusterNetworkPolicy
             metadata: {name: {{scene.Ns}} }
             spec:

@@ -27,7 +27,7 @@ public sealed class DomainAnswerTests(DomainLab lab)
         await using var pod = await lab.AddPodAsync(node, null);
         await using var neighbor = await lab.AddPodAsync(node, null);
         lab.Server.Apply($$"""
-            apiVersion: policy.networking.k8s.io/v1alpha2
+            apiVersion: policy.networking.k8s.io/v1beta1
             kind: ClusterNetworkPolicy
             metadata: {name: {{proxy}} }
             spec:

@@ -133,7 +133,7 @@ public sealed class DomainLifetimeTests(DomainLab lab)
     public Task A_new_pods_first_lookup_counts_and_its_flows_are_no_drift() => lab.TestAsync(async () =>
     {
         lab.Server.Apply("""
-            apiVersion: policy.networking.k8s.io/v1alpha2
+            apiVersion: policy.networking.k8s.io/v1beta1
             kind: ClusterNetworkPolicy
             metadata: {name: all}
             spec:

@@ -23,7 +23,7 @@ public sealed class PolicyMatrixLab() : KubernetesLab(3, isStore: false, ("clust
           scope: Cluster
           names: { kind: ClusterNetworkPolicy, plural: clusternetworkpolicies, singular: clusternetworkpolicy }
           versions:
-          - name: v1alpha2
+          - name: v1beta1
             served: true
             storage: true
             subresources: { status: {} }

@@ -18,7 +18,7 @@ public static class PolicyWords
 
     /// <summary>ClusterNetworkPolicies, each as its spec.</summary>
     public static PolicyStep ClusterRules(string expected, params string[] specs) => Then(Apply(string.Join("---\n", specs.Select((spec, i) =>
-        $"apiVersion: policy.networking.k8s.io/v1alpha2\nkind: ClusterNetworkPolicy\nmetadata: {{ name: it-{i} }}\nspec: {spec}\n"))), expected);
+        $"apiVersion: policy.networking.k8s.io/v1beta1\nkind: ClusterNetworkPolicy\nmetadata: {{ name: it-{i} }}\nspec: {spec}\n"))), expected);
 
     public static PolicyStep Then(Func<PolicyMatrixLab, Task> change, string expected) => new(change, expected);
 

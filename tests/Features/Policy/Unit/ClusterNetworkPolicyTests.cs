@@ -4,7 +4,7 @@ using static Fabric.Policy.Tests.TestCluster;
 
 namespace Fabric.Policy.Tests;
 
-/// <summary>What policy.networking.k8s.io/v1alpha2 says of ClusterNetworkPolicy, point by point.</summary>
+/// <summary>What policy.networking.k8s.io/v1beta1 says of ClusterNetworkPolicy, point by point.</summary>
 [Trait("Feature", "policies")]
 public sealed class ClusterNetworkPolicyTests
 {

@@ -51,7 +51,7 @@ public sealed class PolicyObjectTests
     public void Kinds_are_where_the_api_has_them()
     {
         Assert.Equal("/apis/networking.k8s.io/v1/namespaces/shop/networkpolicies/db", NetworkPolicyObject.Resource.Path("shop", "db"));
-        Assert.Equal("/apis/policy.networking.k8s.io/v1alpha2/clusternetworkpolicies", ClusterNetworkPolicyObject.Resource.Path(null));
+        Assert.Equal("/apis/policy.networking.k8s.io/v1beta1/clusternetworkpolicies", ClusterNetworkPolicyObject.Resource.Path(null));
         Assert.Equal("/apis/k8s.cni.cncf.io/v1beta1/multi-networkpolicies", MultiNetworkPolicyObject.Resource.Path(null));
         Assert.Equal("/api/v1/namespaces/shop", NamespaceObject.Resource.Path(null, "shop"));
         var shop = Read(NamespaceObject.Resource, """{"metadata": {"name": "shop", "labels": {"team": "a"}}, "spec": {"finalizers": ["kubernetes"]}}""");

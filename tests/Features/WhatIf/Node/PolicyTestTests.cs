@@ -41,7 +41,7 @@ public sealed class PolicyTestTests
     public async Task A_cluster_wide_policy_names_the_rule_that_denies()
     {
         var answer = await RecordUsual().TestAsync("""
-            { "apiVersion": "policy.networking.k8s.io/v1alpha2", "kind": "ClusterNetworkPolicy", "metadata": { "name": "no-ssh" }, "spec": {
+            { "apiVersion": "policy.networking.k8s.io/v1beta1", "kind": "ClusterNetworkPolicy", "metadata": { "name": "no-ssh" }, "spec": {
               "tier": "Admin", "priority": 10, "subject": { "namespaces": {} },
               "ingress": [{ "action": "Deny", "from": [{ "namespaces": {} }], "protocols": [{ "tcp": { "destinationPort": { "number": 22 } } }] }] } }
             """);
@@ -269,7 +269,7 @@ public sealed class PolicyTestTests
     public async Task A_Deny_rule_for_the_nodes_does_not_cut_a_pod_behind_a_node_port()
     {
         var answer = await CallAt("192.0.2.1", 30080).TestAsync("""
-            { "apiVersion": "policy.networking.k8s.io/v1alpha2", "kind": "ClusterNetworkPolicy", "metadata": { "name": "no-nodes" }, "spec": {
+            { "apiVersion": "policy.networking.k8s.io/v1beta1", "kind": "ClusterNetworkPolicy", "metadata": { "name": "no-nodes" }, "spec": {
               "tier": "Admin", "priority": 10, "subject": { "namespaces": {} },
               "egress": [{ "action": "Deny", "to": [{ "networks": ["192.0.2.0/24"] }] }] } }
             """);

@@ -64,7 +64,7 @@ public sealed class PredictionLimitTests
     [InlineData("db", "baseline", 3)]
     public async Task A_deleted_policy_can_break_something_only_if_another_takes_over(string deleted, string other, int exitCode)
     {
-        const string Baseline = "---\n{apiVersion: policy.networking.k8s.io/v1alpha2, kind: ClusterNetworkPolicy, metadata: {name: all}, spec: {tier: Baseline, "
+        const string Baseline = "---\n{apiVersion: policy.networking.k8s.io/v1beta1, kind: ClusterNetworkPolicy, metadata: {name: all}, spec: {tier: Baseline, "
             + "priority: 1, subject: {namespaces: {}}, ingress: [{action: Deny, from: [{namespaces: {}}]}]}}\n";
         _lab.Install(s_narrow + other switch { "deny" => Yaml.Policy("deny", "", ""), "baseline" => Baseline, _ => "" });
         _lab.Departed = [new NodeName("node-c")];

@@ -20,7 +20,7 @@ internal static class PolicyManifests
         {
             PolicyKind.NetworkPolicy => ("networking.k8s.io/v1", "NetworkPolicy", $"namespace: default, annotations: {{{audit}{DomainAnnotation(policy)}}}",
                 $"podSelector: {pods}, policyTypes: [{direction}]"),
-            PolicyKind.Admin or PolicyKind.Baseline => ("policy.networking.k8s.io/v1alpha2", "ClusterNetworkPolicy", $"annotations: {{{audit}}}",
+            PolicyKind.Admin or PolicyKind.Baseline => ("policy.networking.k8s.io/v1beta1", "ClusterNetworkPolicy", $"annotations: {{{audit}}}",
                 $"tier: {policy.Kind}, priority: {policy.Priority}, subject: {{pods: {{namespaceSelector: {{}}, podSelector: {pods}}}}}"),
             _ => ("fabric.cni.dev/v1alpha1", $"{policy.Kind}",
                 $"{(policy.Kind == PolicyKind.TrafficPolicy ? "namespace: default, " : "")}annotations: {{{audit}}}",

@@ -3,7 +3,7 @@ using System.Text.Json.Nodes;
 
 namespace Fabric.Policy.Tests.Oracle;
 
-/// <summary>The meaning of ClusterNetworkPolicy (policy.networking.k8s.io/v1alpha2).</summary>
+/// <summary>The meaning of ClusterNetworkPolicy (policy.networking.k8s.io/v1beta1).</summary>
 internal static class ClusterNetworkPolicyOracle
 {
     /// <returns>Null if no rule of the tier matches.</returns>

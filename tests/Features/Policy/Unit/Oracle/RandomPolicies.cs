@@ -62,7 +62,7 @@ internal sealed class RandomPolicies(Random random)
             spec["egress"] = new JsonArray(random.Times(0, 4, () => ClusterRule("to")));
         return new JsonObject
         {
-            ["apiVersion"] = "policy.networking.k8s.io/v1alpha2", ["kind"] = "ClusterNetworkPolicy",
+            ["apiVersion"] = "policy.networking.k8s.io/v1beta1", ["kind"] = "ClusterNetworkPolicy",
             ["metadata"] = new JsonObject { ["name"] = name }, ["spec"] = spec,
         };
     }
