@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace Fabric.Agent.CniSpec;
 
 /// <summary>A pod's annotations about its interfaces, as text that is not validated yet.</summary>
@@ -28,6 +30,7 @@ public sealed record PodAnnotations(string? Addresses, string? Mac, string? Netw
     /// <summary>The annotations could not be read.</summary>
     public static PodAnnotations Unread { get; } = None with { IsUnread = true };
 
+    [JsonIgnore]
     public bool IsUnread { get; private init; }
 
     /// <summary>The annotations about secondary interfaces; null if there are none.</summary>

@@ -36,4 +36,8 @@ internal static class KubernetesFeature
         .AddPart<KubernetesReports>().AddPart<KnownNamespaces>().AddPart<ServiceCidrWatch>().AddStatus<ServiceCidrWatch>()
         .AddSingleton(FlowOwnerKind.Of(PodObject.Resource)).AddSingleton(FlowOwnerKind.Of(NetworkObject.Resource))
         .AddPart<FlowRefusalEvents>();
+
+    public static IServiceCollection AddStoredAnnotations(this IServiceCollection services) => services.AddPart(s =>
+        s.GetRequiredService<KubernetesLink>().StoredAnnotations =
+            s.Create<StoredAnnotations>(Path.Combine(s.GetRequiredService<StateDirectory>().Path, StoredAnnotations.FileName)));
 }

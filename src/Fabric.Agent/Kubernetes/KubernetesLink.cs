@@ -7,6 +7,7 @@ using Fabric.Agent.Endpoints;
 using Fabric.Agent.Options;
 using Fabric.Cluster;
 using Fabric.Cluster.Kubernetes;
+using Fabric.Entities;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 using Microsoft.Extensions.Logging;
@@ -14,7 +15,7 @@ using Microsoft.Extensions.Logging;
 namespace Fabric.Agent.Kubernetes;
 
 /// <summary>Watches this node's Node object and pods, reads the pods' annotations, and reports Events on the pods.</summary>
-/// <remarks>Lives on the event loop. Forwarding and attaching need nothing from here, so it simply waits while the API is unreachable.</remarks>
+/// <remarks>Lives on the event loop. Forwarding needs nothing from here, so it simply waits while the API is unreachable.</remarks>
 public sealed class KubernetesLink : IKubernetesLink, IAgentPart
 {
     private readonly IKubernetesApi _api;
@@ -27,7 +28,8 @@ public sealed class KubernetesLink : IKubernetesLink, IAgentPart
 
     /// <param name="jitter">Returns a new number from 0 to 1 on each call.</param>
     public KubernetesLink(
-        IKubernetesApi api, NodeParameters node, WorkQueues queues, ILoggerFactory loggers, Func<double> jitter, NodeMetrics? metrics = null)
+        IKubernetesApi api, NodeParameters node, Func<NodeState> state, WorkQueues queues, ILoggerFactory loggers, Func<double> jitter,
+        NodeMetrics? metrics = null)
     {
         (_api, _queues, _loggers) = (api, queues, loggers);
         var (name, time) = (node.Options.NodeName, queues.Time);
@@ -35,11 +37,18 @@ public sealed class KubernetesLink : IKubernetesLink, IAgentPart
         _pods = new KnownPods(api, name, time, loggers.CreateLogger<KnownPods>(), jitter);
         _events = new PodEvents(api, name, queues, loggers.CreateLogger<PodEvents>(), metrics);
         _annotations = new PodAnnotationReader(
-            api, _pods, (pod, message) => _events.Report(pod, PodEvents.AnnotationsIgnored, message), time, loggers.CreateLogger<PodAnnotationReader>());
+            api, _pods, (pod, message) => _events.Report(pod, PodEvents.AnnotationsIgnored, message), time, loggers.CreateLogger<PodAnnotationReader>())
+        {
+            FindStored = uid => StoredAnnotations?.Find(uid),
+            IsAttached = attachment => state().Ports.GetValueOrDefault(attachment)?.Stage == PortStage.Ready,
+        };
         _annotations.Start();
     }
 
     public bool StartsBeforeRecovery => true;
+
+    /// <summary>Null if the agent has no state directory.</summary>
+    public StoredAnnotations? StoredAnnotations { get; set; }
 
     /// <summary>The ADD step that reads pod annotations.</summary>
     public IAddStep AnnotationReader => _annotations;

@@ -2,21 +2,25 @@ using Fabric.Agent.CniServer;
 using Fabric.Agent.CniSpec;
 using Fabric.Kubernetes;
 using Fabric.Messages;
+using Fabric.Messages.Cni;
 using Microsoft.Extensions.Logging;
 
 namespace Fabric.Agent.Kubernetes;
 
 /// <summary>
-/// Reads pods' annotations for ADD, from the watch or with one request. A pod is attached even if the API server does not answer. Annotations that
-/// had no effect for that reason are reported later.
+/// Reads pods' annotations for ADD, from the watch or with one request. A pod whose annotations are unknown waits, because they may ask for an isolated
+/// network. Only a static pod is attached without them, and annotations that had no effect on it are reported later.
 /// </summary>
 /// <remarks>Lives on the event loop.</remarks>
 /// <param name="onIgnored">Receives each pod whose attachment does not match its annotations.</param>
 public sealed class PodAnnotationReader(
     IKubernetesApi api, IKnownPods pods, Action<PodRef, string> onIgnored, TimeProvider time, ILogger<PodAnnotationReader> log) : IAddStep
 {
-    /// <summary>How long an ADD waits for the annotations of a pod that the watch does not know.</summary>
+    /// <summary>How long an ADD waits for the API server if its pod can also start without it.</summary>
     public static TimeSpan FetchTimeout { get; } = TimeSpan.FromSeconds(1);
+
+    /// <summary>The same for any other pod. The kubelet takes about as long to repeat a refused ADD.</summary>
+    public static TimeSpan RequiredFetchTimeout { get; } = TimeSpan.FromSeconds(10);
 
     /// <summary>How many fetched pods are remembered, and how many that were attached without their annotations.</summary>
     private const int MaxCachedPods = 256;
@@ -24,6 +28,12 @@ public sealed class PodAnnotationReader(
     private readonly OrderedDictionary<(string, string), (PodRef Pod, CniConfiguration Configuration)> _podsWithUnreadAnnotations = [];
     private readonly OrderedDictionary<PodRef, PodSummary> _fetched = [];
     private string? _fault;
+
+    /// <summary>The annotations that a pod had when an earlier agent saw it, by its uid; null for an unknown pod.</summary>
+    public Func<string, PodAnnotations?> FindStored { get; init; } = _ => null;
+
+    /// <summary>Whether an attachment exists. A repeated ADD keeps the annotations of the first.</summary>
+    public Func<AttachmentId, bool> IsAttached { get; init; } = _ => false;
 
     /// <summary>Subscribes to the watch.</summary>
     public void Start() => pods.Changed += OnPodChanged;
@@ -34,6 +44,14 @@ public sealed class PodAnnotationReader(
         ? request with { Annotations = await ReadAsync(pod, cancellationToken) }
         : request;
 
+    public ValueTask<CniError?> PrepareAsync(CniRequest request, CancellationToken cancellationToken)
+    {
+        if (request is not { Annotations.IsUnread: true, Args.Pod: { } pod } || IsStatic(pod) || IsAttached(request.Attachment!.Value))
+            return default;
+        return new(CniErrors.TryAgainLater(
+            $"the annotations of pod {pod} choose its network, and can't be read from the Kubernetes API: {_fault ?? "no answer"}", request.Correlation));
+    }
+
     public void OnAttached(CniRequest request)
     {
         if (request.Configuration.Annotations == AppliedAnnotations.Unread)
@@ -41,8 +59,8 @@ public sealed class PodAnnotationReader(
     }
 
     /// <summary>
-    /// The annotations of exactly this pod, or <see cref="PodAnnotations.Unread"/>. It returns at once for a known pod, otherwise within about a second. A pod
-    /// that is gone has none.
+    /// The annotations of exactly this pod, or <see cref="PodAnnotations.Unread"/>. It returns at once for a pod of the watch. A pod that is gone has
+    /// none.
     /// </summary>
     public ValueTask<PodAnnotations> ReadAsync(PodRef pod, CancellationToken cancellationToken) =>
         pods.Find(pod.Namespace, pod.Name) is { } cached && cached.IsFor(pod)
@@ -64,9 +82,13 @@ public sealed class PodAnnotationReader(
             OnPodChanged(cached);
     }
 
+    /// <summary>The kubelet derives a static pod's uid from a hash of its manifest. The API server's uids are UUIDs with hyphens.</summary>
+    private static bool IsStatic(PodRef pod) => Guid.TryParseExact(pod.Uid, "N", out _);
+
     private async Task<PodAnnotations> FetchAsync(PodRef pod, CancellationToken cancellationToken)
     {
-        using var deadline = new CancellationTokenSource(FetchTimeout, time);
+        var timeout = IsStatic(pod) || FindStored(pod.Uid) is not null ? FetchTimeout : RequiredFetchTimeout;
+        using var deadline = new CancellationTokenSource(timeout, time);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellationToken);
         try
         {
@@ -86,7 +108,7 @@ public sealed class PodAnnotationReader(
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            return OnFetchFailed(pod, $"no answer within {FetchTimeout.TotalSeconds:0} s");
+            return OnFetchFailed(pod, $"no answer within {timeout.TotalSeconds:0} s");
         }
     }
 
@@ -102,9 +124,10 @@ public sealed class PodAnnotationReader(
     {
         _fetched.Remove(pod);
         if (_fault is null)
-            log.LogWarning("pod {Pod} is attached without its annotations, and so are others until the Kubernetes API answers: {Reason}", pod, reason);
+            log.LogWarning("the annotations of pod {Pod} can't be read, so new pods wait until the Kubernetes API answers: {Reason}", pod, reason);
         _fault = reason;
-        return PodAnnotations.Unread;
+        // The watch may have delivered the pod meanwhile.
+        return Find(pod)?.Annotations ?? FindStored(pod.Uid) ?? PodAnnotations.Unread;
     }
 
     private void OnPodChanged(PodSummary changed)

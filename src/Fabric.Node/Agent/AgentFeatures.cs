@@ -64,6 +64,8 @@ public static class AgentFeatures
     internal static IServiceCollection AddHostFeatures(this IServiceCollection services, NodeOptions options)
     {
         services.AddHostDrivers().AddHostWatch().AddPart<MountWatch>();
+        if (options.Kubernetes is not null)
+            services.AddStoredAnnotations();
         if (options.MetricsAddress is not null)
             services.AddSingleton(s => new NodeMetrics(s.GetRequiredService<AgentIdentity>().Version));
         if (options.UsesRemoting)

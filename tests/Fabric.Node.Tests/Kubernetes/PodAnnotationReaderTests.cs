@@ -50,13 +50,25 @@ public sealed class PodAnnotationReaderTests
     });
 
     [Fact]
-    public void An_unresponsive_API_blocks_no_pod_and_is_logged_once() => Run(async bench =>
+    public void Without_the_API_only_static_known_and_attached_pods_start() => Run(async bench =>
     {
         bench.Api.Api.Before = (_, cancellationToken) => Task.Delay(Timeout.InfiniteTimeSpan, bench.Time, cancellationToken);
-        Assert.True((await bench.Reader.ReadAsync(new PodRef("default", "a-1", "uid-1"), default)).IsUnread);
-        Assert.Equal(PodAnnotationReader.FetchTimeout, bench.Time.Elapsed);
-        Assert.True((await bench.Reader.ReadAsync(new PodRef("default", "a-2", "uid-2"), default)).IsUnread);
+        var stored = new PodAnnotations(null, null, "blue");
+        bench.Stored["uid-known"] = stored;
+
+        Assert.Equal((PodAnnotations.Unread, null), await AddAsync("0123456789abcdef0123456789abcdef"));
+        Assert.Equal((stored, null), await AddAsync("uid-known"));
+        Assert.Equal(2 * PodAnnotationReader.FetchTimeout, bench.Time.Elapsed);
+        Assert.Equal(CniErrorCode.TryAgainLater, (await AddAsync("01234567-89ab-cdef-0123-456789abcdef")).Refusal);
+        bench.IsAttached = true;
+        Assert.Null((await AddAsync("01234567-89ab-cdef-0123-456789abcdef")).Refusal);
         Assert.Single(bench.Api.Lines);
+
+        async Task<(PodAnnotations? Annotations, CniErrorCode? Refusal)> AddAsync(string uid)
+        {
+            var request = await bench.Reader.EnrichAsync(Request($"K8S_POD_NAMESPACE=default;K8S_POD_NAME=a;K8S_POD_UID={uid}"), default);
+            return (request.Annotations, (await bench.Reader.PrepareAsync(request, default))?.Code);
+        }
     });
 
     [Fact]
@@ -77,11 +89,13 @@ public sealed class PodAnnotationReaderTests
         await Task.CompletedTask;
     });
 
-    private static CniConfiguration Plain(string args)
+    private static CniConfiguration Plain(string args) => Request(args).Configuration;
+
+    private static CniRequest Request(string args)
     {
         var frame = new CniRequestFrame("ADD", "c0ffee", "/run/netns/x", "eth0", args, "/opt/cni/bin", CniNetNs.Attached,
             Encoding.UTF8.GetBytes("""{"cniVersion":"1.1.0","name":"pods","type":"fabric-cni"}"""));
-        return Assert.IsType<CniParseResult.Parsed>(CniRequest.Parse(frame, new CorrelationId("c1"))).Request.Configuration;
+        return Assert.IsType<CniParseResult.Parsed>(CniRequest.Parse(frame, new CorrelationId("c1"))).Request;
     }
 
     private static void Run(Func<Bench, Task> test) => SimulatedLoop.Run(time => test(new Bench(time)));
@@ -107,7 +121,10 @@ public sealed class PodAnnotationReaderTests
         {
             Time = time;
             Api = new ObservedApi(time);
-            Reader = new PodAnnotationReader(Api.Api, Pods, (pod, _) => Ignored.Add(pod), time, Api.Log<PodAnnotationReader>());
+            Reader = new PodAnnotationReader(Api.Api, Pods, (pod, _) => Ignored.Add(pod), time, Api.Log<PodAnnotationReader>())
+            {
+                FindStored = Stored.GetValueOrDefault, IsAttached = _ => IsAttached,
+            };
             Reader.Start();
         }
 
@@ -116,6 +133,10 @@ public sealed class PodAnnotationReaderTests
         public ObservedApi Api { get; }
 
         public Pods Pods { get; } = new();
+
+        public Dictionary<string, PodAnnotations> Stored { get; } = [];
+
+        public bool IsAttached { get; set; }
 
         public List<PodRef> Ignored { get; } = [];
 
