@@ -11,8 +11,8 @@ public interface IAgentPart
     bool StartsBeforeRecovery => false;
 
     /// <summary>
-    /// Whether the part has journalled the current state of the objects that it watches. After a lost journal, flows stay unchanged until all parts have
-    /// synced.
+    /// Whether the node's state has the objects that the part watches. After a lost journal, the flows of running pods stay unchanged until all parts
+    /// have synced.
     /// </summary>
     bool HasSynced => true;
 

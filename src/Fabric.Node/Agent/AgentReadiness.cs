@@ -24,6 +24,9 @@ public sealed class AgentReadiness(
     /// </summary>
     public bool NeedsCidrConfirmation { get; set; }
 
+    /// <summary>Whether the bridge is left as it is, because the journal was lost and the cluster has not been read again yet.</summary>
+    public bool AwaitsRebuild { get; set; }
+
     public Readiness Check()
     {
         var state = projection.State;
@@ -62,6 +65,11 @@ public sealed class AgentReadiness(
             return JournalFault() ?? NotAvailable("the agent is starting");
         if (projection.StopReason is { } stopReason)
             return NotAvailable(stopReason);
+        if (AwaitsRebuild)
+        {
+            return NotAvailable("the journal was lost, so the pods keep their flows until the agent has read the Kubernetes API and the cluster store again"
+                + (store.Fault is { } storeFault ? $": {storeFault}" : ""));
+        }
         if (membership.RemovalReason is { } removal)
             return NotAvailable($"this node was removed from the cluster ({removal}); it joins again once the cluster store answers");
         return membership.IsDrained ? NotAvailable($"this node is drained; fabric node undrain {node.Options.NodeName} lets it accept pods again") : null;

@@ -12,8 +12,8 @@ namespace Fabric.Node.Agent;
 
 /// <summary>Rebuilds a lost journal from the kernel's links, and from the record that the agent stores with each port in Open vSwitch.</summary>
 /// <remarks>
-/// Running pods keep running. Their addresses, port numbers and ports are imported into the new journal before the reconciler's first pass, which would
-/// otherwise remove them as unknown. Lives on the event loop.
+/// Running pods keep running. Their addresses, port numbers and ports are imported before recovery and the reconciler's first pass, which would remove
+/// them as unknown. That happens at every start that finds such a pod, so an interrupted rebuild goes on. Lives on the event loop.
 /// </remarks>
 public sealed class JournalRebuilder(
     IEnumerable<PortRecordReader> readers, IKernel kernel, NodeProjection projection, IEntityHost host, NodeParameters node, TimeProvider time,
@@ -26,9 +26,15 @@ public sealed class JournalRebuilder(
     /// <returns>The number of imported attachments.</returns>
     public async Task<int> RunAsync(CancellationToken cancellationToken)
     {
-        var records = await ReadAsync(cancellationToken);
         var links = (await kernel.ListHostLinksAsync(cancellationToken)).ToDictionary(l => l.Attachment);
+        var known = projection.State;
+        if (links.Keys.All(known.Ports.ContainsKey))
+            return 0;
+        var records = await ReadAsync(cancellationToken);
         var liveRecords = records.Where(r => links.ContainsKey(r.Request.Attachment) && r.Request.BootId == node.BootId).ToArray();
+        var unknownRecords = liveRecords.Where(r => !known.Ports.ContainsKey(r.Request.Attachment)).ToArray();
+        if (unknownRecords.Length == 0)
+            return 0;
         // Records list address blocks only after the upgrade was finalized, so raise the new journal's format level to match.
         if (liveRecords.Any(r => r.Blocks is not null))
             await projection.Journal.RaiseLevelAsync(PoolBlock.MinFormatLevel, cancellationToken);
@@ -36,24 +42,26 @@ public sealed class JournalRebuilder(
         {
             // Keep the initial blocks and those in use. An additional block without pods may have been released since the record was written.
             var network = ports.First().Network!;
-            await JoinAsync(network with { Blocks = [.. network.FirstBlocks().Union(ports.SelectMany(r => r.Blocks ?? []).Select(block => block.Cidr))] });
+            ImmutableArray<Cidr> used = [.. network.FirstBlocks().Union(ports.SelectMany(r => r.Blocks ?? []).Select(block => block.Cidr))];
+            await JoinAsync(known.Networks.GetValueOrDefault(network.Network) ?? network with { Blocks = used }, cancellationToken);
         }
         var blocks = liveRecords.Where(r => r.Request.Virtual is null).SelectMany(r => r.Assigned.Where(a => r.BlockOf(a) is null))
             .GroupBy(a => a.Pool).ToDictionary(g => g.Key, g => g.First().Address.Subnet);
         foreach (var (pool, block) in blocks)
-            await AskAsync(pool, new AddressPool.Command.Open(block));
-        if (blocks.Count > 0)
+            await AskAsync(pool, new AddressPool.Command.Open(block), cancellationToken);
+        if (blocks.Count > 0 && known.PodCidrs.IsEmpty)
         {
             ImmutableArray<Cidr> cidrs = [.. blocks.Values.Order()];
-            await AskAsync(AgentLifecycle.Id(node.Options.NodeName), new AgentLifecycle.Record(new NodeEvent.PodCidrsAdopted(cidrs)));
+            await AskAsync(AgentLifecycle.Id(node.Options.NodeName), new AgentLifecycle.Record(new NodeEvent.PodCidrsAdopted(cidrs)), cancellationToken);
         }
         var adopted = 0;
-        foreach (var record in liveRecords)
+        foreach (var record in unknownRecords)
         {
-            if (await AdoptAsync(record, links[record.Request.Attachment]))
+            if (await AdoptAsync(record, links[record.Request.Attachment], cancellationToken))
                 adopted++;
         }
         log.LogWarning("{Adopted} of {Ports} ports in Open vSwitch were imported into the new journal", adopted, records.Length);
+        await projection.WhenAppliedAsync(projection.Journal.LastOrdering, cancellationToken);
         return adopted;
     }
 
@@ -77,46 +85,52 @@ public sealed class JournalRebuilder(
     }
 
     /// <summary>Rejoins a virtual network with the settings in its ports' records. They are reconciled with the cluster later.</summary>
-    private async Task JoinAsync(NetworkEvent.NetworkJoined network)
+    private async Task JoinAsync(NetworkEvent.NetworkJoined network, CancellationToken cancellationToken)
     {
-        await AskAsync(NodeNetworks.Id(node.Options.NodeName), new NodeNetworks.Command.Join(
-            network.Network, network.Vni, network.Subnets, network.Blocks, network.ConntrackZone, IsRouted: network.IsRouted));
+        if (!projection.State.Networks.ContainsKey(network.Network))
+        {
+            await AskAsync(NodeNetworks.Id(node.Options.NodeName), new NodeNetworks.Command.Join(
+                network.Network, network.Vni, network.Subnets, network.Blocks, network.ConntrackZone, IsRouted: network.IsRouted), cancellationToken);
+        }
         foreach (var block in network.FirstBlocks())
         {
             await AskAsync(AddressPool.Id(network.Network.Value, block.IsV6),
-                new AddressPool.Command.Open(block, network.Subnets.First(s => s.Cidr.Contains(block))));
+                new AddressPool.Command.Open(block, network.Subnets.First(s => s.Cidr.Contains(block))), cancellationToken);
         }
     }
 
-    private async Task<bool> AdoptAsync(PortRecord record, HostLink link)
+    private async Task<bool> AdoptAsync(PortRecord record, HostLink link, CancellationToken cancellationToken)
     {
         var attachment = record.Request.Attachment;
         foreach (var assigned in record.Assigned)
         {
-            if (record.BlockOf(assigned) is { } block && !await AskAsync(assigned.Pool, new AddressPool.Command.AddBlock(block)))
+            if (record.BlockOf(assigned) is { } block && !await AskAsync(assigned.Pool, new AddressPool.Command.AddBlock(block), cancellationToken))
                 return false;
             if (!await AskAsync(assigned.Pool, new AddressPool.Command.Allocate(attachment, assigned.Address.Address,
-                    IsClaimed: record.Request.Virtual?.Claimed.Contains(assigned.Address.Address) == true)))
+                    IsClaimed: record.Request.Virtual?.Claimed.Contains(assigned.Address.Address) == true), cancellationToken))
                 return false;
         }
         if (record.Request.UserBridge is null
-            && !await AskAsync(record.Request.Bridge, new Bridge.Command.AllocateOfPort(attachment, record.OfPort)))
+            && !await AskAsync(record.Request.Bridge, new Bridge.Command.AllocateOfPort(attachment, record.OfPort), cancellationToken))
             return false;
-        return await AskAsync(Port.Id(attachment), new Port.Command.Adopt(record, link.IfIndex), record.Request.Pod?.ToObjectRef());
+        return await AskAsync(Port.Id(attachment), new Port.Command.Adopt(record, link.IfIndex), cancellationToken, record.Request.Pod?.ToObjectRef());
     }
 
-    private async Task<bool> AskAsync(PersistenceId entity, ICommand command, ObjectRef? pod = null)
+    /// <summary>Waits while the journal can't be written, because a pod that is not imported loses its interface.</summary>
+    /// <returns>False if the entity refuses the command.</returns>
+    private async Task<bool> AskAsync(PersistenceId entity, ICommand command, CancellationToken cancellationToken, ObjectRef? pod = null)
     {
-        var result = await host.AskAsync(entity, command, new AskContext(CorrelationId.None, AskTimeout, null, pod));
-        if (result is AskResult.Replied)
-            return true;
-        var reason = result switch
+        while (true)
         {
-            AskResult.Rejected rejected => rejected.Reason.Message,
-            AskResult.Unavailable unavailable => unavailable.Reason,
-            _ => result.ToString(),
-        };
-        log.LogWarning("{Stream} can't be rebuilt from Open vSwitch: {Reason}", entity, reason);
-        return false;
+            var result = await host.AskAsync(entity, command, new AskContext(CorrelationId.None, AskTimeout, null, pod));
+            if (result is AskResult.Replied)
+                return true;
+            if (result is AskResult.Rejected rejected)
+            {
+                log.LogWarning("{Stream} can't be rebuilt from Open vSwitch: {Reason}", entity, rejected.Reason.Message);
+                return false;
+            }
+            await Task.Delay(RetryDelay, time, cancellationToken);
+        }
     }
 }

@@ -6,6 +6,7 @@ using Fabric.Agent.Options;
 using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;
+using Fabric.Entities;
 using Fabric.Messages;
 using Microsoft.Extensions.Logging;
 
@@ -31,7 +32,7 @@ internal sealed class NodeCore(
 
     private static readonly TimeSpan JournalProbeInterval = TimeSpan.FromSeconds(1);
 
-    private static readonly TimeSpan SyncTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan SyncPollInterval = TimeSpan.FromMilliseconds(100);
 
     /// <summary>Leaves time to stop within the ten seconds that nodes commonly give their critical pods at shutdown.</summary>
     private static readonly TimeSpan PrepareStopTimeout = TimeSpan.FromSeconds(6);
@@ -102,22 +103,23 @@ internal sealed class NodeCore(
         var newBoot = projection.State.Agent is { } before && before.BootId != node.BootId;
         var projectionTask = projection.RunAsync(stopping.Token);
         var started = await journal.RecordStartAsync(newBoot, stopping.Token);
-        readiness.NeedsCidrConfirmation = hasRunBefore && !(isBootConfirmed?.Invoke() ?? !newBoot);
         if (replaced is not null)
-        {
             journal.Record(replaced);
-            await rebuilder.RunAsync(stopping.Token);
-            await projection.WhenAppliedAsync(projection.Journal.LastOrdering, stopping.Token);
+        var hasImported = await rebuilder.RunAsync(stopping.Token) > 0;
+        if (hasImported)
             ClusterChangeGuard.ThrowIfRenamed(node, projection.State);
-        }
+        readiness.NeedsCidrConfirmation = (hasRunBefore || hasImported) && !(isBootConfirmed?.Invoke() ?? !newBoot);
         await recovery.RunAsync(node.BootId, started, stopping.Token);
         // The journalled pod CIDRs stay valid until the cluster changes them, so pods can be attached while the store is unavailable.
         if (!projection.State.PodCidrs.IsEmpty)
             await podCidrs.AdoptAsync(projection.State.PodCidrs, CorrelationId.None, started);
+        // A journal that has pods but no flows was rebuilt by an agent that did not get this far.
+        readiness.AwaitsRebuild = hasImported || projection.State.Flows.Programmed.IsEmpty && HasRunningPods();
         readiness.HasRecovered = true;
         onRecovered();
-        if (replaced is not null)
+        if (readiness.AwaitsRebuild)
             await WaitForSyncAsync(stopping.Token);
+        readiness.AwaitsRebuild = false;
         await TaskGroup.RunAsync(
             [
                 projectionTask,
@@ -145,12 +147,13 @@ internal sealed class NodeCore(
         }
     }
 
-    /// <summary>Waits, with a timeout, for the components' initial sync. Reconciling from a new, empty journal would remove their flows.</summary>
+    private bool HasRunningPods() => projection.State.Ports.Values.Any(port => port.Stage == PortStage.Ready && port.Request!.BootId == node.BootId);
+
+    /// <summary>Waits for the components' initial sync. Reconciling from a rebuilt journal before that would remove the pods' policies and tunnels.</summary>
     private async Task WaitForSyncAsync(CancellationToken cancellationToken)
     {
-        var started = time.GetTimestamp();
-        while (!parts.All(part => part.HasSynced) && time.GetElapsedTime(started) < SyncTimeout)
-            await Task.Delay(TimeSpan.FromMilliseconds(100), time, cancellationToken);
+        while (!parts.All(part => part.HasSynced))
+            await Task.Delay(SyncPollInterval, time, cancellationToken);
     }
 
     private async Task RetryJournalAsync(CancellationToken cancellationToken)
