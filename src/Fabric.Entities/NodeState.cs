@@ -95,7 +95,10 @@ public sealed record NodeState(
 
     /// <summary>A feature's part of the state.</summary>
     public T Slice<T>()
-        where T : IStateSlice => (T)Slices[IndexOf(typeof(T))];
+        where T : IStateSlice => (T)Slice(typeof(T));
+
+    /// <inheritdoc cref="Slice{T}"/>
+    public IStateSlice Slice(Type type) => Slices[IndexOf(type)];
 
     /// <summary>This state with one feature's part replaced.</summary>
     public NodeState With(IStateSlice slice) =>

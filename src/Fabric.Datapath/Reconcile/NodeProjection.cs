@@ -12,6 +12,10 @@ public sealed class NodeProjection(INodeJournal journal, EventCatalog catalog, H
     public const int EventsPerSnapshot = 10_000;
 
     private readonly SortedDictionary<long, List<TaskCompletionSource>> _waiting = [];
+
+    /// <summary>For each slice that runs ahead of the journal, the value that the journal's events give.</summary>
+    private readonly List<IStateSlice> _journalledSlices = [];
+
     private long _snapshotOrdering;
     private long _lastSnapshotAttempt;
     private int _deferrals;
@@ -114,6 +118,24 @@ public sealed class NodeProjection(INodeJournal journal, EventCatalog catalog, H
         RaiseChanged();
     }
 
+    /// <summary>Sets a slice to a value that the journal lacks. Its events change only the snapshots, until <see cref="FollowJournal"/>.</summary>
+    internal void RunAhead<TSlice>(TSlice slice)
+        where TSlice : IStateSlice
+    {
+        if (!_journalledSlices.OfType<TSlice>().Any())
+            _journalledSlices.Add(State.Slice<TSlice>());
+        SetSlice(slice);
+    }
+
+    /// <summary>Ends <see cref="RunAhead"/>.</summary>
+    internal void FollowJournal<TSlice>()
+        where TSlice : IStateSlice
+    {
+        var journalled = _journalledSlices.OfType<TSlice>().Single();
+        _journalledSlices.RemoveAll(slice => slice is TSlice);
+        SetSlice(journalled);
+    }
+
     /// <summary>Completes, on the loop, once the state includes the event at <paramref name="ordering"/>.</summary>
     public async Task WhenAppliedAsync(long ordering, CancellationToken cancellationToken)
     {
@@ -128,7 +150,7 @@ public sealed class NodeProjection(INodeJournal journal, EventCatalog catalog, H
 
     public async Task SaveSnapshotAsync(CancellationToken cancellationToken)
     {
-        var state = State;
+        var state = _journalledSlices.Aggregate(State, (journalled, slice) => journalled.With(slice));
         // The initial state needs no snapshot.
         if (state.Ordering == 0)
             return;
@@ -156,6 +178,11 @@ public sealed class NodeProjection(INodeJournal journal, EventCatalog catalog, H
         }
         var before = State;
         State = before.Apply(envelope, e);
+        for (var index = 0; index < _journalledSlices.Count; index++)
+        {
+            _journalledSlices[index] = _journalledSlices[index].Apply(e);
+            State = State.With(before.Slice(_journalledSlices[index].GetType()));
+        }
         Origins.Apply(before, State, envelope, e);
         Clock.Resume(envelope.Hlc);
         return true;

@@ -27,9 +27,6 @@ public sealed class SliceWriter<TSlice, TEvent>(
     /// <summary>Whether <see cref="RepeatLimiter"/> delays the writes.</summary>
     public bool IsThrottled => projection.RepeatLimiter.LoopingStreams.Contains(source);
 
-    /// <summary>Whether the last write failed. It may be in the journal all the same, and the next write begins by repeating it.</summary>
-    public bool HasUnconfirmedWrite => _unconfirmed is not null;
-
     /// <summary>Writes a change, or as much of it as possible.</summary>
     /// <param name="diff">Computes the events that turn <see cref="State"/> into the desired state.</param>
     /// <returns>Null if all events were written; else the error message.</returns>

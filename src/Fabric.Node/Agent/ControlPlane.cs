@@ -51,6 +51,9 @@ internal static class ControlPlane
         })
         .AddSingleton(CreateClusterAccess).AddSingleton<HostDependencies>()
         .AddSingleton<BootConfirmed>(s => () => s.GetRequiredService<StateDirectory>().IsBootConfirmed(s.GetRequiredService<NodeParameters>().BootId))
+        .AddSingleton<IUnjournalledSlices>(s => new UnjournalledSliceFiles(s.GetRequiredService<NodeOptions>().CniSocket,
+            s.GetRequiredService<AgentIdentity>().Incarnation, s.GetRequiredService<NodeProjection>().State.Agent?.Incarnation ?? 0,
+            s.GetLogger<UnjournalledSliceFiles>()))
         .AddSingleton<Func<double>>(Random.Shared.NextDouble)
         .AddSingleton(s => s.Create<NodeReader>(s.GetRequiredService<NodeView>(), s.GetRequiredService<StateDirectory>().JournalPath));
 

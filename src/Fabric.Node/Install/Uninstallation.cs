@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Fabric.Agent.Base;
 using Fabric.Agent.CniServer;
 using Fabric.Agent.CniSpec;
 using Fabric.Agent.Features;
@@ -107,7 +108,7 @@ public sealed class Uninstallation(
 
     private void RemoveSockets()
     {
-        foreach (var socket in sockets.Where(File.Exists))
+        foreach (var socket in sockets.Where(File.Exists).Concat(sockets.SelectMany(UnjournalledSliceFiles.List)))
         {
             File.Delete(socket);
             report($"{socket} removed");

@@ -51,6 +51,14 @@ public sealed record EgressState(
         Services = e.Services ?? Services,
     };
 
+    /// <summary>The change that turns this state into another.</summary>
+    public EgressChanged ChangeTo(EgressState target, string reason) => new(reason,
+        [.. target.Paths.Values.Where(path => !path.Equals(Paths.GetValueOrDefault(path.Number)))], [.. Paths.Keys.Except(target.Paths.Keys)],
+        [.. target.Pods.Values.Where(pod => pod != Pods.GetValueOrDefault(pod.Key))], [.. Pods.Keys.Except(target.Pods.Keys)])
+    {
+        Services = target.Services.SequenceEqual(Services) ? null : target.Services,
+    };
+
     /// <summary>The entry for exactly this pod; null if there is none.</summary>
     public PodEgress? FindPod(PodRef pod) => Pods.GetValueOrDefault(pod.ToString())?.Flatten().FirstOrDefault(entry => entry.Pod == pod);
 }

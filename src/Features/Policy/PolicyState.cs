@@ -36,8 +36,16 @@ public sealed record PolicyState(
     [JsonPropertyName("anyExist")]
     public bool ClusterHasPolicies { get; init; }
 
+    /// <summary>The uids of deleted Pods whose sandboxes are still attached, sorted. They are closed, and don't get a new Pod's rules.</summary>
+    [Redact(Sensitive.Uid)]
+    public ImmutableArray<string>? DeletedPods { get; init; }
+
     [JsonIgnore]
-    public bool IsEmpty => Rules.IsEmpty && Sets.IsEmpty && Pods.IsEmpty;
+    public bool IsEmpty => Rules.IsEmpty && Sets.IsEmpty && !FiltersPods;
+
+    /// <summary>Whether any pod's traffic is filtered.</summary>
+    [JsonIgnore]
+    public bool FiltersPods => !Pods.IsEmpty || DeletedPods is not null;
 
     /// <summary>Whether anything that policies drop is to be logged.</summary>
     [JsonIgnore]
@@ -66,8 +74,34 @@ public sealed record PolicyState(
             RecentChanges = RecentSetChanges.Append(this, e),
             HasSynced = e.HasSynced ?? HasSynced,
             ClusterHasPolicies = e.ClusterHasPolicies ?? ClusterHasPolicies,
+            DeletedPods = e.DeletedPods is [] ? null : e.DeletedPods ?? DeletedPods,
         };
     }
+
+    /// <summary>The policies of a pod's interfaces on a network; null if none selects it.</summary>
+    /// <param name="network">Null: the default network.</param>
+    public PodPolicies? PoliciesOf(PodRef pod, NetworkName? network) => DeletedPods?.Contains(pod.Uid) == true
+        ? PodPolicies.Closed(pod.Namespace, pod.Name, network)
+        : Pods.GetValueOrDefault(PodPolicies.KeyOf(pod.Namespace, pod.Name, network));
+
+    /// <summary>The change that turns this state into another.</summary>
+    public PoliciesChanged ChangeTo(PolicyState target, string reason)
+    {
+        var sets = target.Sets.Select(set => PeerSetChanged.Between(set.Key, Sets.GetValueOrDefault(set.Key, []), set.Value))
+            .Where(change => !Sets.ContainsKey(change.Set) || !change.Added.IsEmpty || !change.Removed.IsEmpty);
+        return new PoliciesChanged(reason,
+            [.. target.Rules.Values.Where(rule => rule != Rules.GetValueOrDefault(rule.Id))], [.. Rules.Keys.Except(target.Rules.Keys)],
+            [.. sets], [.. Sets.Keys.Except(target.Sets.Keys)],
+            [.. target.Pods.Values.Where(pod => pod != Pods.GetValueOrDefault(pod.Key))], [.. Pods.Keys.Except(target.Pods.Keys)])
+        {
+            HasSynced = target.HasSynced == HasSynced ? null : target.HasSynced,
+            ClusterHasPolicies = target.ClusterHasPolicies == ClusterHasPolicies ? null : target.ClusterHasPolicies,
+            DeletedPods = DeletedPodsChange(target.DeletedPods ?? []),
+        };
+    }
+
+    /// <summary>The value of <see cref="PoliciesChanged.DeletedPods"/> that leads to these uids.</summary>
+    public ImmutableArray<string>? DeletedPodsChange(ImmutableArray<string> uids) => uids.SequenceEqual(DeletedPods ?? []) ? null : uids;
 }
 
 public static class PolicyStateSlice

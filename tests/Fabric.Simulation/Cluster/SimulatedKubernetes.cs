@@ -33,6 +33,9 @@ internal sealed partial class SimulatedKubernetes
     /// <summary>Whether no request gets through.</summary>
     public bool IsDown { get; set; }
 
+    /// <summary>The fault with which an agent's request is refused, or null.</summary>
+    public Func<SimulatedProcess, ApiRequest, ApiFault?> Refuses { get; set; } = (_, _) => null;
+
     /// <summary>How much longer each of the agents' writes may take, as with an admission webhook.</summary>
     public TimeSpan MaxWriteDelay { get; set; }
 
@@ -127,6 +130,8 @@ internal sealed partial class SimulatedKubernetes
     {
         var isSlowWrite = hadNoEffect && request.Verb is "CREATE" or "PATCH" or "DELETE";
         await Task.Delay(random.UpTo(isSlowWrite ? Slowest + MaxWriteDelay : Slowest), process.Time, cancellationToken);
+        if (Refuses(process, request) is { } fault)
+            throw new KubernetesException(request.ToString(), fault, "refused", hadNoEffect);
         if (!IsDown && !(_isBroken && random.Chance(lost)))
             return;
         process.Note($"kubernetes: {request} {(hadNoEffect ? "does not get through" : "is not answered")}");

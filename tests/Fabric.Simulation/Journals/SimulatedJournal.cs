@@ -20,6 +20,9 @@ public sealed class SimulatedJournal(INodeJournal disk, SimulatedLoop loop, Simu
     /// <summary>While set, no call succeeds: the disk is full or gone.</summary>
     public bool IsDown { get; set; }
 
+    /// <summary>Whether reads succeed although it <see cref="IsDown"/>, as on a disk that is only full.</summary>
+    public bool StaysReadable { get; init; }
+
     /// <summary>Told of every append that is on disk, before its answer is under way.</summary>
     public Action<Append>? Written { get; set; }
 
@@ -157,7 +160,7 @@ public sealed class SimulatedJournal(INodeJournal disk, SimulatedLoop loop, Simu
     {
         loop.AssertOnLoop(operation);
         await DelayAsync(cancellationToken);
-        if (IsDown || _random.Chance(Faults.ReadFails))
+        if (IsDown && !StaysReadable || _random.Chance(Faults.ReadFails))
             throw new JournalException(operation, "simulated failure", isTransient: true);
     }
 

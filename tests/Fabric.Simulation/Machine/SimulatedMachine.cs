@@ -4,6 +4,7 @@ using Fabric.Actors;
 using Fabric.Cluster;
 using Fabric.Contracts;
 using Fabric.Messages;
+using Fabric.TestSetup;
 
 namespace Fabric.Simulation;
 
@@ -57,6 +58,11 @@ internal sealed class SimulatedMachine
     public MemoryJournal ServicesDisk { get; private set; } = new();
 
     public MemoryCheckpoints Checkpoints { get; set; } = new();
+
+    public AgentSlices Unjournalled { get; } = new();
+
+    /// <summary>Whether the next agent can read the disk while it is down.</summary>
+    public bool DiskStaysReadable { get; set; }
 
     public KernelState Kernel { get; }
 
@@ -205,6 +211,7 @@ internal sealed class SimulatedMachine
         foreach (var feature in Features)
             feature.Reboot();
         LoseWrites(lostWrites);
+        Unjournalled.Stored.Clear();
         _boots++;
         IsBootConfirmed = false;
         BootedAt = _run.Loop.Now;
@@ -231,6 +238,15 @@ internal sealed class SimulatedMachine
         Ledger = NewLedger();
         Replay = new JournalReplay();
         Switch.Forget();
+    }
+
+    /// <summary>The agent is killed, and the next one finds an empty journal. The pods keep running.</summary>
+    public void LoseJournal()
+    {
+        _run.Loop.Note($"{Spec.Name} loses its journal");
+        CrashAgent(TimeSpan.FromSeconds(1));
+        _written.Clear();
+        LoseWrites(0);
     }
 
     /// <summary>Power is off until <see cref="PowerOn"/>.</summary>

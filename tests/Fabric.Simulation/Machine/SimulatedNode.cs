@@ -39,7 +39,7 @@ internal sealed class SimulatedNode : ICniExecutor
         Process = run.Loop.Start($"{machine.Spec.Name}.{incarnation}");
         Process.Time.StepWallClock(clockOffset);
         Process.Time.Drift = machine.Spec.Drift;
-        Journal = new SimulatedJournal(machine.Disk, run.Loop, Process) { Faults = faults, Written = machine.Wrote };
+        Journal = new SimulatedJournal(machine.Disk, run.Loop, Process) { Faults = faults, Written = machine.Wrote, StaysReadable = machine.DiskStaysReadable };
         Kernel = new SimulatedKernel(run, Process, machine);
         Addresses = new SimulatedVirtualIpDriver(run, Process, machine);
         Probe = new SimulatedProbe(run, Process, machine);
@@ -140,7 +140,7 @@ internal sealed class SimulatedNode : ICniExecutor
         var services = new ServiceCollection().AddSingleton(node).AddSingleton(node.Options).AddSingleton(fold)
             .AddSingleton(new AgentIdentity(node.Options.NodeName, node.NodeUid, _incarnation, node.Version, Process.Time.GetUtcNow()))
             .AddSingleton<TimeProvider>(Process.Time).AddSingleton<ILoggerFactory>(new TraceLogger(Process, _machine.Excuses))
-            .AddSingleton<IKernel>(Kernel).AddSingleton<ISwitch>(Switch);
+            .AddSingleton<IKernel>(Kernel).AddSingleton<ISwitch>(Switch).AddSingleton<IUnjournalledSlices>(_machine.Unjournalled);
         if (_machine.Spec.Store is { } store)
             AddClusterMember(services.AddFeatures(node.Options), node.Options, fold, store);
         else

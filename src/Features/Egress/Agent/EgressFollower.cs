@@ -1,8 +1,11 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
 using Fabric.Agent.Base;
+using Fabric.Agent.CniServer;
+using Fabric.Agent.CniSpec;
 using Fabric.Datapath.Reconcile;
 using Fabric.Messages;
+using Fabric.Messages.Cni;
 using Microsoft.Extensions.Logging;
 
 namespace Fabric.Egress.Agent;
@@ -14,20 +17,24 @@ namespace Fabric.Egress.Agent;
 /// </remarks>
 /// <param name="projection">Must be loaded.</param>
 public sealed class EgressFollower(
-    IEgressSource cluster, PodLabels pods, NodeProjection projection, IEntityHost host, NodeName node, WorkQueues queues, ILogger<EgressFollower> log)
-    : IAgentPart
+    IEgressSource cluster, PodLabels pods, NodeProjection projection, IEntityHost host, NodeName node, WorkQueues queues, ILogger<EgressFollower> log,
+    IUnjournalledSlices? unjournalled = null) : IAgentPart, IAddStep
 {
     /// <summary>A new object takes an event in each of three streams: its number, its address and its node.</summary>
     private const int MaxEventsOfOneChange = 3;
 
-    private static readonly WorkQueueOptions s_queueOptions = new("egress-ips")
-    {
-        Applies = "egress IPs", Problem = "the egress IPs of this node's pods can't be journalled, so the previous ones stay in effect",
-        MaxBackoff = TimeSpan.FromSeconds(2),
-    };
+    private const string CatchUpReason = "these changes took effect earlier, while the journal could not be written";
 
-    private readonly SliceWriter<EgressState, EgressChanged> _journal =
-        new(host, projection, EgressChanged.Stream(node), (e, source, number) => e with { Source = source, SequenceNr = number });
+    private static readonly WorkQueueOptions s_queueOptions = new("egress-ips") { Applies = "egress IPs" };
+
+    /// <summary>How long the first egress object waits for the labels of the running pods, and an ADD for that object.</summary>
+    private static readonly TimeSpan s_labelsTimeout = TimeSpan.FromSeconds(5);
+
+    private static readonly TimeSpan s_pollInterval = TimeSpan.FromMilliseconds(50);
+
+    private readonly EnforcedSlice<EgressState, EgressChanged> _journal = new(
+        new(host, projection, EgressChanged.Stream(node), (e, source, number) => e with { Source = source, SequenceNr = number }), projection,
+        (journalled, enforced) => UnlessEmpty(journalled.ChangeTo(enforced, CatchUpReason)), unjournalled);
 
     private readonly WorkQueue _queue = queues.Create(s_queueOptions, log);
     private readonly BatchPacer _pacer = new(queues.Time);
@@ -48,6 +55,11 @@ public sealed class EgressFollower(
     /// <summary>The journal position of the last batch, until its flows are confirmed.</summary>
     private long? _unconfirmedOrdering;
 
+    /// <summary>Since when the first egress object waits for labels; null if none does.</summary>
+    private long? _awaitsLabelsSince;
+
+    public bool HasSynced { get; private set; }
+
     /// <summary>Receives the addresses of pods whose outbound conntrack entries must be deleted.</summary>
     /// <remarks>The host translates a connection only once. If its entry were deleted before the flows change, the next packet would recreate it.</remarks>
     public Action<ImmutableArray<IpAddress>> OnPodsMoved { get; init; } = _ => { };
@@ -67,6 +79,19 @@ public sealed class EgressFollower(
         _queue.Add();
     }
 
+    /// <summary>Keeps a pod from starting with this node's address while the cluster's first egress object is not in effect here.</summary>
+    public async ValueTask<CniError?> PrepareAsync(CniRequest request, CancellationToken cancellationToken)
+    {
+        var startedAt = queues.Time.GetTimestamp();
+        while (IsFirstObjectPending())
+        {
+            if (queues.Time.GetElapsedTime(startedAt) > 2 * s_labelsTimeout)
+                return CniErrors.TryAgainLater("the cluster's egress IPs are not known yet: fabric status says whether the store answers", request.Correlation);
+            await Task.Delay(s_pollInterval, queues.Time, cancellationToken);
+        }
+        return null;
+    }
+
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         projection.Changed += OnStateChanged;
@@ -81,6 +106,12 @@ public sealed class EgressFollower(
             projection.Changed -= OnStateChanged;
         }
     }
+
+    private static IEnumerable<EgressChanged> UnlessEmpty(EgressChanged change) => change.IsEmpty ? [] : [change];
+
+    /// <remarks>Without the store, the journal has the last known objects. The journal of a node that runs for the first time says nothing.</remarks>
+    private bool IsFirstObjectPending() =>
+        _journal.State.IsEmpty && (cluster.Read() is { } objects ? !objects.All.IsEmpty : projection.PreviousRunEnd is null);
 
     private bool HavePodsChanged => _podsSeen.HaveLabelsChanged || !ReferenceEquals(_podsSeen.Ports, projection.State.Ports);
 
@@ -106,25 +137,29 @@ public sealed class EgressFollower(
         // Until the cluster's streams have been read completely, unread objects would look deleted.
         if (cluster.Read() is not { } objects)
             return WorkResult.Done;
-        // Skip the work while there is no egress object, because every CNI ADD gets here. A failed write may have journalled one, though.
-        if (objects.All.IsEmpty && _journal.State.IsEmpty && !_journal.HasUnconfirmedWrite)
+        // Skip the work while there is no egress object, because every CNI ADD gets here.
+        if (objects.All.IsEmpty && _journal.State.IsEmpty && _journal.JournalFault is null)
         {
             SetNeededPods([]);
+            (HasSynced, _awaitsLabelsSince) = (true, null);
             return WorkResult.Done;
         }
         var (before, attached, virtualOnly) = (_journal.State, DefaultNetworkPods(), VirtualNetworkOnlyPods());
         SetNeededPods(objects.All.IsEmpty ? [] : [.. attached, .. virtualOnly]);
         WarnPodsWithoutRoute(virtualOnly, objects.All);
-        // Once an egress object is journalled, pods with unknown labels lose their egress traffic. So delay the first one until all labels are known.
-        // Meanwhile the pods keep using this node's address.
+        // Once an egress object is in effect, pods with unknown labels lose their egress traffic. So the first one waits briefly for all labels.
         if (_journal.State.IsEmpty && !objects.All.IsEmpty && !pods.HasLabelsFor(attached))
-            return WorkResult.ContinueAfter(s_queueOptions.MaxBackoff);
-        var fault = await _journal.WriteAsync(state => _evaluator.ComputeChange(state, objects, attached) is { IsEmpty: false } change ? [change] : []);
-        _evaluator.OnRecorded(fault is null ? objects.All : default);
+        {
+            var waited = queues.Time.GetElapsedTime(_awaitsLabelsSince ??= began);
+            if (waited < s_labelsTimeout)
+                return WorkResult.ContinueAfter(s_labelsTimeout - waited);
+        }
+        await _journal.WriteAsync(state => UnlessEmpty(_evaluator.ComputeChange(state, objects, attached)));
+        (HasSynced, _awaitsLabelsSince) = (true, null);
+        _evaluator.OnRecorded(objects.All);
         QueueMovedPods(before, _journal.State);
-        if (fault is null)
-            Pace(queues.Time.GetElapsedTime(began), isBurst, hasWritten: !ReferenceEquals(before, _journal.State));
-        return WorkResult.FailedIf(fault);
+        Pace(queues.Time.GetElapsedTime(began), isBurst, hasWritten: !ReferenceEquals(before, _journal.State));
+        return WorkResult.RequeueAfter(_journal.RetryDelay);
     }
 
     private void Pace(TimeSpan cost, bool isBurst, bool hasWritten)

@@ -1,6 +1,7 @@
 using Fabric.Actors;
 using Fabric.Agent.Base;
 using Fabric.Agent.Cluster;
+using Fabric.Agent.CniServer;
 using Fabric.Agent.Kubernetes;
 using Fabric.Agent.Options;
 using Fabric.Cluster;
@@ -23,14 +24,14 @@ internal static class EgressParts
         .AddSingleton<Func<LeaderTerm, IAddressClaimSource>>(s => term =>
             new EgressClaimSource(term, s.GetRequiredService<IKubernetesApi>(), s.GetLogger<EgressClaimSource>()))
         .AddPart(s => s.Create<EgressRedirector>(s.GetRequiredService<NodeOptions>().NodeName, s.Create<ClusterEgress>()))
-        .AddPart(CreateFollower);
+        .AddPart(CreateFollower).AddSingleton<IAddStep>(s => s.GetRequiredService<EgressFollower>());
 
     private static EgressFollower CreateFollower(IServiceProvider s)
     {
         var reconciler = s.GetRequiredService<Reconciler>();
         var egress = new EgressFollower(s.Create<ClusterEgress>(), s.Create<PodLabels>(), s.GetRequiredService<NodeProjection>(),
             s.GetRequiredService<IEntityHost>(), s.GetRequiredService<NodeOptions>().NodeName, s.GetRequiredService<WorkQueues>(),
-            s.GetLogger<EgressFollower>())
+            s.GetLogger<EgressFollower>(), s.GetService<IUnjournalledSlices>())
         {
             OnPodsMoved = s.GetRequiredService<IKernel>().FlushOutboundConnections,
             OnNoEgressRoute = (pod, message) => s.GetRequiredService<KubernetesLink>().Report(pod, NoEgressReason, message),

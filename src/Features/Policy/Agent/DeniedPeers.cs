@@ -2,7 +2,7 @@ using Fabric.Messages;
 
 namespace Fabric.Policy.Agent;
 
-/// <summary>Keeps a pod from starting while the peers of one of its TrafficPolicies' Deny rules are unknown, because the rule would deny none.</summary>
+/// <summary>Keeps a pod from starting while the peers of one of its Deny or Pass rules are unknown, because the rule would match none.</summary>
 internal static class DeniedPeers
 {
     private static readonly TimeSpan s_pollInterval = TimeSpan.FromMilliseconds(50);
@@ -17,14 +17,16 @@ internal static class DeniedPeers
         while (FindIncomplete(pod, getState()) is { } rule)
         {
             if (time.GetElapsedTime(startedAt) >= s_timeout)
-                return $"the peers that {rule} denies are not known yet: fabric status says whether the Kubernetes API answers";
+                return $"the peers of {rule} are not known yet: fabric status says whether the Kubernetes API answers";
             await Task.Delay(s_pollInterval, time, cancellationToken);
         }
         return null;
     }
 
-    private static PolicyRule? FindIncomplete(PodRef pod, PolicyState state) =>
-        (state.Pods.GetValueOrDefault(PodPolicies.KeyOf(pod.Namespace, pod.Name, null))?.Rules ?? [])
+    /// <summary>Whether a rule lets packets through that it would stop if its sets were known.</summary>
+    public static bool IsIncomplete(PolicyRule rule, Func<string, bool> isKnown) => rule.Action != PolicyAction.Accept && !rule.UsedSets.All(isKnown);
+
+    private static PolicyRule? FindIncomplete(PodRef pod, PolicyState state) => (state.PoliciesOf(pod, null)?.Rules ?? [])
         .Select(applied => state.Rules.GetValueOrDefault(applied.Rule))
-        .FirstOrDefault(rule => rule is { Tier: PolicyTier.NetworkPolicy, Action: PolicyAction.Deny } && !rule.UsedSets.All(state.Sets.ContainsKey));
+        .FirstOrDefault(rule => rule is not null && IsIncomplete(rule, state.Sets.ContainsKey));
 }

@@ -19,6 +19,7 @@ internal sealed class LocalPolicyPods(TimeProvider time, Action<PodInfo> set, Ac
     private static readonly TimeSpan AttachTimeout = Port.AttachTimeout + TimeSpan.FromMinutes(1);
 
     private readonly Dictionary<(string Namespace, string Name), TrackedPod> _pods = [];
+    private readonly Dictionary<(string Namespace, string Name), ImmutableArray<string>> _deleted = [];
     private ImmutableSortedDictionary<AttachmentId, PortState>? _ports;
     private ImmutableArray<Cidr> _blocks = [], _routed = [];
 
@@ -40,6 +41,9 @@ internal sealed class LocalPolicyPods(TimeProvider time, Action<PodInfo> set, Ac
         /// <summary>The addresses on the default network. After a forced deletion, they may belong to the sandboxes of two Pods with the same name.</summary>
         public ImmutableArray<SandboxAddress> Addresses { get; init; } = [];
 
+        /// <summary>The Pods that its ports were made for.</summary>
+        public ImmutableArray<PodRef> Sandboxes { get; init; } = [];
+
         /// <summary>When the pod's labels were last requested, as a monotonic timestamp.</summary>
         public long? RequestedAt { get; init; }
 
@@ -57,6 +61,12 @@ internal sealed class LocalPolicyPods(TimeProvider time, Action<PodInfo> set, Ac
 
     /// <summary>The pods whose labels are known.</summary>
     public IEnumerable<PodInfo> PodsWithLabels => _pods.Values.Select(entry => entry.Info).OfType<PodInfo>();
+
+    /// <summary>The uids of the Pods that have ports here, and that the API has replaced with others of the same name, or does not have.</summary>
+    public ImmutableArray<string> DeletedPods => [.. _deleted.Values.SelectMany(uids => uids).Order(StringComparer.Ordinal)];
+
+    /// <summary>Receives the namespace and name of each pod that changes <see cref="DeletedPods"/>.</summary>
+    public Action<string, string>? OnDeletedPodsChanged { get; init; }
 
     /// <summary>Whether this node has an interface of exactly this pod.</summary>
     public bool IsAttached(PodRef pod) =>
@@ -119,17 +129,20 @@ internal sealed class LocalPolicyPods(TimeProvider time, Action<PodInfo> set, Ac
                 .. pod.Where(p => p is { Stage: not (PortStage.Unplumbing or PortStage.Releasing), Request: { Virtual: null, UserBridge: null } })
                     .SelectMany(p => p.Addresses, (p, a) => new SandboxAddress(p.Request!.Pod!, a.Address)),
             ];
-            if (_pods.GetValueOrDefault(pod.Key) is not { IsAttached: true } existing || !existing.Addresses.SequenceEqual(addresses))
-                Update(pod.Key, entry => entry with { IsAttached = true, Addresses = addresses });
+            ImmutableArray<PodRef> sandboxes = [.. pod.Select(p => p.Request!.Pod!).Distinct()];
+            var existing = _pods.GetValueOrDefault(pod.Key);
+            if (existing is not { IsAttached: true } || !existing.Addresses.SequenceEqual(addresses) || !existing.Sandboxes.SequenceEqual(sandboxes))
+                Update(pod.Key, entry => entry with { IsAttached = true, Addresses = addresses, Sandboxes = sandboxes });
         }
         foreach (var key in _pods.Where(p => !attached.Contains(p.Key) && (p.Value.IsAttached || !p.Value.IsWatched)).Select(p => p.Key).ToList())
-            Update(key, entry => entry with { IsAttached = false, Addresses = [], RequestedAt = entry.IsAttached ? null : entry.RequestedAt });
+            Update(key, entry => entry with { IsAttached = false, Addresses = [], Sandboxes = [], RequestedAt = entry.IsAttached ? null : entry.RequestedAt });
     }
 
     private void Update((string Namespace, string Name) key, Func<TrackedPod, TrackedPod> change)
     {
         var before = _pods.GetValueOrDefault(key);
         var after = change(before ?? new TrackedPod());
+        TrackDeleted(key, after);
         if (after is { IsWatched: false, IsAttached: false } && (after.RequestedAt is not { } requestedAt || time.GetElapsedTime(requestedAt) > AttachTimeout))
         {
             if (_pods.Remove(key))
@@ -143,6 +156,29 @@ internal sealed class LocalPolicyPods(TimeProvider time, Action<PodInfo> set, Ac
         if (info.Precedence.IsAttached)
             OnAddressesAssigned?.Invoke(before?.Info is { Precedence.IsAttached: true } earlier ? info.Addresses.Except(earlier.Addresses) : info.Addresses);
     }
+
+    private void TrackDeleted((string Namespace, string Name) key, TrackedPod entry)
+    {
+        var before = _deleted.GetValueOrDefault(key, []);
+        // While the Pod is unknown, a sandbox that was deleted stays so.
+        ImmutableArray<string> uids = [.. entry.Sandboxes.Where(pod => IsDeleted(pod, entry) ?? before.Contains(pod.Uid)).Select(pod => pod.Uid)];
+        if (uids.SequenceEqual(before))
+            return;
+        _deleted.Remove(key);
+        if (!uids.IsEmpty)
+            _deleted[key] = uids;
+        OnDeletedPodsChanged?.Invoke(key.Namespace, key.Name);
+    }
+
+    /// <returns>Null while it is not known which Pod has the name.</returns>
+    private static bool? IsDeleted(PodRef sandbox, TrackedPod entry) => entry switch
+    {
+        { Summary: null } => null,
+        { IsPlaceholder: true } => entry.Summary.IsFor(sandbox) ? false : null,
+        // The API has no such Pod. Only its uids are UUIDs: a static pod need not have a Pod object.
+        { Summary.Uid: "" } => Guid.TryParseExact(sandbox.Uid, "D", out _),
+        _ => !entry.Summary.IsFor(sandbox),
+    };
 
     /// <summary>The pod from the API, with the addresses of its ports.</summary>
     /// <remarks>Without a port, it keeps only those of the API's addresses that this node does not assign: another pod may have the others by now.</remarks>

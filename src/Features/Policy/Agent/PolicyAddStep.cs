@@ -7,7 +7,7 @@ namespace Fabric.Policy.Agent;
 internal sealed class PolicyAddStep(PolicyFollower policies) : IAddStep
 {
     public async ValueTask<CniError?> PrepareAsync(CniRequest request, CancellationToken cancellationToken) =>
-        request.Args.Pod is { } pod && await policies.PrepareAsync(pod, cancellationToken) is { } reason
+        request.Args.Pod is { } pod && await policies.PrepareAsync(pod, request.Configuration.VirtualNetwork, cancellationToken) is { } reason
             ? CniErrors.TryAgainLater(reason, request.Correlation)
             : null;
 }

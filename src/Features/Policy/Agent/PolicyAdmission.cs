@@ -14,18 +14,20 @@ namespace Fabric.Policy.Agent;
 /// <param name="enqueueChange">Receives a change to this node's policies, with its reason.</param>
 /// <param name="report">Receives each pod that is blocked ("closed") until its policies are known, with a human-readable message.</param>
 internal sealed class PolicyAdmission(
-    IKubernetesApi api, LocalPolicyPods localPods, PolicyObjects objects, SliceWriter<PolicyState, PoliciesChanged> journal,
+    IKubernetesApi api, LocalPolicyPods localPods, PolicyObjects objects, EnforcedSlice<PolicyState, PoliciesChanged> journal,
     Action<ChangedObject, Action<NodePolicies>> enqueueChange,
     Action<PodRef, string> report, TimeProvider time, ILogger<PolicyAdmission> log)
 {
     /// <summary>How long an ADD waits to learn which policies select its pod.</summary>
     private static readonly TimeSpan LookupTimeout = TimeSpan.FromSeconds(2);
 
-    /// <summary>Raised when the policies may have been read, or found to be forbidden.</summary>
+    /// <summary>Raised when the policies may have been read, or found to be unreadable.</summary>
     private readonly ChangeSignal _changed = new();
 
-    /// <summary>Pods whose ADD arrived before all policies were known, by <see cref="PodPolicies.Key"/>.</summary>
-    private readonly SortedDictionary<string, PodRef> _podsBeforeSync = new(StringComparer.Ordinal);
+    /// <summary>The pods that stay closed until all policies are known, with their networks. At first, those that the previous agent had closed.</summary>
+    private readonly Dictionary<(string Namespace, string Name), ImmutableArray<NetworkName?>> _heldPods = journal.State.Pods.Values
+        .Where(pod => pod.AwaitsPolicies).GroupBy(pod => (pod.Namespace, pod.Name), pod => pod.Network)
+        .ToDictionary(pod => pod.Key, networks => networks.ToImmutableArray());
 
     /// <summary>The pods that each policy selects.</summary>
     private readonly Dictionary<PolicyRef, PodScope> _subjects = [];
@@ -38,31 +40,43 @@ internal sealed class PolicyAdmission(
     /// <summary>Whether all policies, namespaces and pods of the node have been read once.</summary>
     public bool HasSynced { get; private set; }
 
-    /// <summary>
-    /// Whether policies are not enforced because RBAC forbids reading them, as with an older release's roles. An agent that has read the policies
-    /// once keeps enforcing them.
-    /// </summary>
-    public bool IsForbidden => !journal.State.HasSynced && objects.AreForbidden;
+    private bool KnowsAllPolicies => HasSynced && objects.LastingFault is null;
 
     /// <summary>Completes once the pod's labels are known or do not matter, or the pod is closed.</summary>
-    public async ValueTask AdmitAsync(PodRef pod, CancellationToken cancellationToken)
+    /// <param name="network">That of the interface; null: the default network.</param>
+    public async ValueTask AdmitAsync(PodRef pod, NetworkName? network, CancellationToken cancellationToken)
     {
         // The decision for an attached pod also applies to its additional interfaces, and to a repeated ADD.
-        if (localPods.IsAttached(pod) || HasSynced && localPods.HasLabels(pod))
+        if (localPods.IsAttached(pod))
+        {
+            if (_heldPods.ContainsKey((pod.Namespace, pod.Name)))
+                Hold(pod, network);
             return;
-        if (!MaySelect(pod.Namespace))
+        }
+        if (KnowsAllPolicies && localPods.HasLabels(pod))
+            return;
+        if (objects.LastingFault is null && !MaySelect(pod.Namespace))
             AssumeNoLabels(pod);
         else if (await LookUpAsync(pod, cancellationToken) is { } reason)
-            Close(pod, reason);
+            Close(pod, network, reason);
     }
 
-    /// <summary>Wakes the ADDs that wait for the policies to be read.</summary>
-    public void Recheck() => _changed.Raise();
+    /// <summary>Wakes the ADDs that wait for the policies to be read, and opens the pods that were closed for lack of them.</summary>
+    public void Recheck()
+    {
+        _changed.Raise();
+        if (_heldPods.Count == 0 || !KnowsAllPolicies)
+            return;
+        foreach (var (ns, name) in _heldPods.Keys)
+            enqueueChange(new($"the policies of pod {ns}/{name} are known", Namespace: ns, Pod: name), policies => policies.HoldPod(ns, name, []));
+        _heldPods.Clear();
+    }
 
     public void MarkSynced()
     {
         HasSynced = true;
-        _podsBeforeSync.Clear();
+        foreach (var ((ns, name), networks) in _heldPods)
+            EnqueueHold(ns, name, networks);
     }
 
     public void SetSubject(PolicyRef policy, PodScope? subject)
@@ -79,16 +93,19 @@ internal sealed class PolicyAdmission(
             _namespaces[ns] = labels;
     }
 
-    public void RemovePod(string ns, string name) => _podsBeforeSync.Remove(PodPolicies.KeyOf(ns, name, null));
+    public void RemovePod(string ns, string name)
+    {
+        if (_heldPods.Remove((ns, name)))
+            EnqueueHold(ns, name, []);
+    }
 
     /// <summary>A change with only the closed pods. The other journalled policies stay in effect until all have been read from the API.</summary>
     public PoliciesChanged ClosedPodsChange(PolicyState state)
     {
         ImmutableArray<PodPolicies> closed =
         [
-            .. _podsBeforeSync.Where(p => state.Pods.GetValueOrDefault(p.Key) is not { AwaitsPolicies: true })
-                .Select(p => new PodPolicies(p.Value.Namespace, p.Value.Name, null, AwaitsPolicies: true,
-                    IsIngressIsolated: true, IsEgressIsolated: true, [])),
+            .. _heldPods.SelectMany(pod => pod.Value, (pod, network) => PodPolicies.Closed(pod.Key.Namespace, pod.Key.Name, network))
+                .Where(pod => state.Pods.GetValueOrDefault(pod.Key) is not { AwaitsPolicies: true }).OrderBy(pod => pod.Key, StringComparer.Ordinal),
         ];
         return new PoliciesChanged(UnknownPoliciesReason(string.Join(", ", closed.Select(p => p.Key))), [], [], [], [], closed, []);
     }
@@ -113,12 +130,10 @@ internal sealed class PolicyAdmission(
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
         try
         {
-            while (!HasSynced)
-            {
+            while (!HasSynced && objects.LastingFault is null)
                 await _changed.WaitAsync(_changed.Count, linked.Token);
-                if (IsForbidden)
-                    return null;
-            }
+            if (objects.LastingFault is { } fault)
+                return fault;
             if (!localPods.HasLabels(pod))
                 localPods.AddPending(pod, await FetchPodAsync(pod, linked.Token));
             return null;
@@ -154,10 +169,20 @@ internal sealed class PolicyAdmission(
         return summary?.IsFor(pod) == true ? summary : PodSummary.Placeholder(pod);
     }
 
-    private void Close(PodRef pod, string reason)
+    private void Hold(PodRef pod, NetworkName? network)
     {
-        if (!HasSynced)
-            _podsBeforeSync[PodPolicies.KeyOf(pod.Namespace, pod.Name, null)] = pod;
+        var key = (pod.Namespace, pod.Name);
+        _heldPods[key] = [.. _heldPods.GetValueOrDefault(key, []).Union([null, network])];
+        EnqueueHold(pod.Namespace, pod.Name, _heldPods[key]);
+    }
+
+    private void EnqueueHold(string ns, string name, ImmutableArray<NetworkName?> networks) =>
+        enqueueChange(new(UnknownPoliciesReason($"{ns}/{name}"), Namespace: ns, Pod: name), policies => policies.HoldPod(ns, name, networks));
+
+    private void Close(PodRef pod, NetworkName? network, string reason)
+    {
+        if (!KnowsAllPolicies)
+            Hold(pod, network);
         var isNew = !localPods.HasLabels(pod);
         if (isNew)
             localPods.AddPending(pod, null);

@@ -10,12 +10,14 @@ internal sealed class PolicyCleanup(NodeOptions options, NodeProjection projecti
 {
     public Task RunAsync(CancellationToken cancellationToken)
     {
-        var journal = PolicyFollower.CreateWriter(host, projection, options.NodeName);
-        return queues.Create(new("policies") { MaxBackoff = TimeSpan.FromSeconds(2) }).RunAsync(
-            async _ => WorkResult.FailedIf(await journal.WriteAsync(state => PolicyChangeSplitter.Split(RemoveEverything(state)))), cancellationToken);
+        var policies = PolicyFollower.CreateSlice(host, projection, options.NodeName, null);
+        return queues.Create(new("policies")).RunAsync(async _ =>
+        {
+            await policies.WriteAsync(state => PolicyChangeSplitter.Split(RemoveEverything(state)));
+            return WorkResult.RequeueAfter(policies.RetryDelay);
+        }, cancellationToken);
     }
 
     private static PoliciesChanged RemoveEverything(PolicyState state) =>
-        new("--network-policy is off", [], [.. state.Rules.Keys], [], [.. state.Sets.Keys], [], [.. state.Pods.Keys])
-            { HasSynced = state.HasSynced ? false : null };
+        state.ChangeTo(PolicyState.Empty with { ClusterHasPolicies = state.ClusterHasPolicies }, "--network-policy is off");
 }

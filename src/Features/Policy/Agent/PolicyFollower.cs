@@ -16,8 +16,8 @@ namespace Fabric.Policy.Agent;
 /// <summary>Keeps the journal's <see cref="PolicyState"/> in sync with the cluster's policies for this node's pods.</summary>
 /// <remarks>
 /// <para>
-/// The flows derive from the journal, so the last known policies stay in effect without the API and after a restart. Nothing is compared until all
-/// policies, namespaces and pods of the node have been read once, because unread objects would look deleted.
+/// The last known policies stay in effect without the API and after a restart. No policy is compared until all policies, namespaces and pods of the
+/// node have been read once, because unread objects would look deleted.
 /// </para>
 /// <para>Lives on the event loop.</para>
 /// </remarks>
@@ -28,12 +28,9 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
 
     private const string SyncReason = "the cluster's policies have been read";
 
-    private const string JournalProblem = "this node's policy rules can't be journalled, so the previous ones stay in effect";
+    private const string CatchUpReason = "these changes took effect earlier, while the journal could not be written";
 
-    private static readonly WorkQueueOptions s_queueOptions = new("policies")
-    {
-        Applies = "network policies", Problem = JournalProblem, MaxBackoff = TimeSpan.FromSeconds(2),
-    };
+    private static readonly WorkQueueOptions s_queueOptions = new("policies") { Applies = "network policies" };
 
     private readonly KnownPods _knownPods;
     private readonly NodeProjection _projection;
@@ -44,7 +41,7 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
     private readonly PolicyObjects _objects;
     private readonly UpgradeGate _gate;
     private readonly PolicyFaultReporter _faults;
-    private readonly SliceWriter<PolicyState, PoliciesChanged> _journal;
+    private readonly EnforcedSlice<PolicyState, PoliciesChanged> _journal;
     private readonly WatchedPeers _watched;
     private readonly SharedPeers _peers;
     private readonly LocalPolicyPods _localPods;
@@ -59,13 +56,13 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
     /// <param name="peerSource">Asks the leader for the members of peer sets. If null, this agent watches all pods itself.</param>
     /// <param name="jitter">Returns a new number from 0 to 1 on each call.</param>
     internal PolicyFollower(IKubernetesApi api, KnownPods pods, NodeOptions options, NodeProjection projection, IEntityHost host,
-        IPeerSource? peerSource, WorkQueues queues, ILoggerFactory loggers, Func<double> jitter)
+        IPeerSource? peerSource, WorkQueues queues, ILoggerFactory loggers, Func<double> jitter, IUnjournalledSlices? unjournalled = null)
     {
         (_knownPods, _projection, _log) = (pods, projection, loggers.CreateLogger<PolicyFollower>());
         var (node, time) = (options.NodeName, _time = queues.Time);
         _queue = queues.Create(s_queueOptions, _log);
         _loggedDrops = options.Policy.LoggedDrops;
-        _journal = CreateWriter(host, projection, node);
+        _journal = CreateSlice(host, projection, node, unjournalled);
         _faults = new PolicyFaultReporter(api, node, () => IsLeader(), queues, loggers.CreateLogger<PolicyFaultReporter>());
         _gate = new UpgradeGate(() => projection.Journal.Level, OnChanged, time);
         _objects = new PolicyObjects(api, time, loggers.CreateLogger<PolicyObjects>(), jitter, _gate.OnChanged, OnChanged, OnChanged);
@@ -79,7 +76,10 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
         };
         _policies = new ReceivedPolicies(_peers.Follow, _peers.Members, time);
         _writer = new PolicyBatchWriter(_policies, _journal, projection, time, elapsed => OnApplied?.Invoke(elapsed));
-        _localPods = new LocalPolicyPods(time, SetPod, RemovePod) { OnAddressesAssigned = _writer.OnAddressesAssigned };
+        _localPods = new LocalPolicyPods(time, SetPod, RemovePod)
+        {
+            OnAddressesAssigned = _writer.OnAddressesAssigned, OnDeletedPodsChanged = OnDeletedPodsChanged,
+        };
         _admission = new PolicyAdmission(api, _localPods, _objects, _journal, EnqueueChange, (pod, text) => OnPodClosed?.Invoke(pod, text), time,
             loggers.CreateLogger<PolicyAdmission>());
         pods.Changed += summary =>
@@ -126,13 +126,12 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
     /// Completes once the journal has the pod's policies, so that they apply from its first packet. Completes immediately for a known pod that no policy
     /// selects. If the pod's policies can't be determined within about two seconds, it is closed until they are known.
     /// </summary>
+    /// <param name="network">That of the interface; null: the default network.</param>
     /// <returns>Why the pod can't be attached now, or null.</returns>
-    public async ValueTask<string?> PrepareAsync(PodRef pod, CancellationToken cancellationToken)
+    public async ValueTask<string?> PrepareAsync(PodRef pod, NetworkName? network, CancellationToken cancellationToken)
     {
         _localPods.SyncWithPorts(_projection.State);
-        if (_admission.IsForbidden)
-            return null;
-        await _admission.AdmitAsync(pod, cancellationToken);
+        await _admission.AdmitAsync(pod, network, cancellationToken);
         _gate.Recheck();
         if (_writer.HasBacklog)
         {
@@ -172,14 +171,16 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
         }
     }
 
-    internal static SliceWriter<PolicyState, PoliciesChanged> CreateWriter(IEntityHost host, NodeProjection projection, NodeName node)
+    internal static EnforcedSlice<PolicyState, PoliciesChanged> CreateSlice(
+        IEntityHost host, NodeProjection projection, NodeName node, IUnjournalledSlices? unjournalled)
     {
         var (stream, stored) = (PoliciesChanged.Stream(node), projection.State.Policies);
-        return new(host, projection, stream, (e, source, number) => e with { Source = source, SequenceNr = number })
+        SliceWriter<PolicyState, PoliciesChanged> journal = new(host, projection, stream, (e, source, nr) => e with { Source = source, SequenceNr = nr })
         {
             // If the node has observed later changes than the projection has, a release without policy support ran in between and discarded them.
             State = stored with { HasSynced = stored.HasSynced && stored.SequenceNr >= projection.State.Observed.GetValueOrDefault(stream) },
         };
+        return new(journal, projection, (journalled, enforced) => PolicyChangeSplitter.Split(journalled.ChangeTo(enforced, CatchUpReason)), unjournalled);
     }
 
     private async ValueTask<WorkResult> ReconcileAsync(CancellationToken cancellationToken)
@@ -191,24 +192,36 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
         if (!_admission.HasSynced && _objects.HaveSynced(_journal.State) && _knownPods.All is not null && !_localPods.PodsWithoutLabels.Any())
         {
             _admission.MarkSynced();
+            _policies.UnfollowJournalledSets();
             _policies.Enqueue(new ChangedObject(SyncReason), _ => _policies.Causes.CommonReason = SyncReason);
             _admission.Recheck();
         }
-        return await (_admission.HasSynced ? _writer.WriteAsync() : _writer.WriteBeforeSyncAsync(_admission.ClosedPodsChange));
+        return await (_admission.HasSynced ? _writer.WriteAsync() : _writer.WriteBeforeSyncAsync(ChangeBeforeSync));
+    }
+
+    private PoliciesChanged ChangeBeforeSync(PolicyState state)
+    {
+        var change = _admission.ClosedPodsChange(state);
+        // Members that this agent computes itself depend on the namespaces' labels.
+        var arePeersReliable = _objects.HaveNamespacesSynced || !_peers.IsWatching;
+        if (_objects.Fault is null || !arePeersReliable)
+            return change;
+        var reason = change.IsEmpty ? "the peers of the last known policies changed" : change.Reason;
+        return change with { Reason = reason, Sets = _policies.FollowJournalledSets(state) };
     }
 
     private IEnumerable<string> Conditions()
     {
-        if (_admission.IsForbidden)
-            yield return "policies are not enforced, because this agent may not read them: apply the ClusterRole of this release's manifests";
+        if (_objects.LastingFault is { } lastingFault)
+            yield return $"some policies can't be read, so new pods are closed and only their own node reaches them: {lastingFault}";
         else if (!_journal.State.HasSynced)
             yield return "the cluster's policies have not been read yet, so new pods are closed: only their own node reaches them";
         else if (_journal.State.Pods.Values.Where(p => p.AwaitsPolicies).Select(p => p.Key).ToList() is { Count: > 0 } closed)
             yield return $"{closed.Count} pods are closed to traffic until their policies are known: {string.Join(", ", closed.Take(10))}";
         if (_objects.Fault is { } apiFault)
             yield return $"policies can't be updated, so the last known ones stay in effect: {apiFault}";
-        if (_queue.Failure is { } failure)
-            yield return $"{JournalProblem}: {failure.Message}";
+        if (_journal.JournalFault is { } journalFault)
+            yield return $"changes of policies are in effect, but not in the journal yet: {journalFault}";
     }
 
     private void OnChanged(PolicyRef policy, PolicySummary? summary)
@@ -254,6 +267,12 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
     {
         _peers.SetLocalPod(pod);
         EnqueueChange(new($"Pod {pod.Namespace}/{pod.Name} changed", Namespace: pod.Namespace, Pod: pod.Name), policies => policies.SetPod(pod));
+    }
+
+    private void OnDeletedPodsChanged(string ns, string name)
+    {
+        _policies.EnqueueDeletedPods(new($"Pod {ns}/{name} changed", Namespace: ns, Pod: name), _localPods.DeletedPods);
+        _queue.Add();
     }
 
     private void RemovePod(string ns, string name)

@@ -74,18 +74,26 @@ internal sealed class PolicyObjects
     public IEnumerable<KeyValuePair<string, ImmutableSortedDictionary<string, string>>> Namespaces =>
         _namespaces.Objects.Select(n => KeyValuePair.Create(n.Key.Name, n.Value.Labels));
 
-    /// <summary>Whether every kind has been read once. An optional kind that RBAC forbids is skipped, unless that would drop enforced policies.</summary>
+    /// <summary>Whether every kind has been read once. An unreadable optional kind is skipped if none of its policies is known to apply here.</summary>
     public bool HaveSynced(PolicyState enforced)
     {
         return _policies.HasSynced && _namespaces.HasSynced && _kinds.All(watch => watch.HasSynced || MaySkip(watch.Fault, watch.Kind))
             && (!_multiPolicies.Policies.Any() || _attachments.HasSynced || MaySkip(_attachments.Fault, _multiPolicies.Kind));
 
-        bool MaySkip(KubernetesException? fault, ResourceKind kind) => IsForbidden(fault) && !enforced.Rules.Values.Select(rule => rule.Policy)
-            .Concat(enforced.Pods.Values.SelectMany(pod => (pod.IngressPolicies ?? []).Concat(pod.EgressPolicies ?? []))).Any(p => p.Kind == kind.Kind);
+        bool MaySkip(KubernetesException? fault, ResourceKind kind) => IsLasting(fault) && enforced.HasSynced
+            && !enforced.Rules.Values.Select(rule => rule.Policy)
+                .Concat(enforced.Pods.Values.SelectMany(pod => (pod.IngressPolicies ?? []).Concat(pod.EgressPolicies ?? []))).Any(p => p.Kind == kind.Kind);
     }
 
-    /// <summary>Whether the agent lacks permission to read policies, as with the RBAC roles of a release without policy support.</summary>
-    public bool AreForbidden => !_policies.HasSynced && IsForbidden(_policies.Fault) || !_namespaces.HasSynced && IsForbidden(_namespaces.Fault);
+    public bool HaveNamespacesSynced => _namespaces.HasSynced;
+
+    /// <summary>Why some policies can't be read although the API server answers, or null. Unlike in an outage, users can still create them.</summary>
+    public string? LastingFault => _kinds.Select(watch => watch.Fault).Concat([_namespaces.Fault, _attachments.Fault]).FirstOrDefault(IsLasting) switch
+    {
+        null => null,
+        { Fault: ApiFault.Forbidden } forbidden => $"{forbidden.Message}; apply the ClusterRole of this release's manifests",
+        var fault => fault.Message,
+    };
 
     /// <summary>Why policies can't be read from the API, or null.</summary>
     public string? Fault =>
@@ -122,7 +130,7 @@ internal sealed class PolicyObjects
         return summary;
     }
 
-    private static bool IsForbidden(KubernetesException? fault) => fault?.Fault == ApiFault.Forbidden;
+    private static bool IsLasting(KubernetesException? fault) => fault?.Fault is ApiFault.Forbidden or ApiFault.UnsupportedVersion;
 }
 
 /// <summary>A parsed policy, with the UID and generation of its object.</summary>

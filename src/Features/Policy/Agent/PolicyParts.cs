@@ -25,7 +25,7 @@ internal static class PolicyParts
             var peerSource = s.GetService<AgentRemoting>() is { } remoting ? new RemotePeers(remoting, () => cluster.Leader) : null;
             var policies = new PolicyFollower(s.GetRequiredService<IKubernetesApi>(), kubernetes.Pods, s.GetRequiredService<NodeOptions>(),
                 s.GetRequiredService<NodeProjection>(), s.GetRequiredService<IEntityHost>(), peerSource, s.GetRequiredService<WorkQueues>(),
-                s.GetRequiredService<ILoggerFactory>(), s.GetRequiredService<Func<double>>())
+                s.GetRequiredService<ILoggerFactory>(), s.GetRequiredService<Func<double>>(), s.GetService<IUnjournalledSlices>())
             {
                 OnPodClosed = (pod, message) => kubernetes.Report(pod, PolicyFollower.PodClosedReason, message),
                 IsLeader = () => cluster.IsLeader,

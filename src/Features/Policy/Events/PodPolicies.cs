@@ -39,6 +39,10 @@ public sealed record PodPolicies(
 
     public static string KeyOf(string ns, string name, NetworkName? network) => network is { } other ? $"{ns}/{name}@{other}" : $"{ns}/{name}";
 
+    /// <summary>A pod that only its own node can reach.</summary>
+    public static PodPolicies Closed(string ns, string name, NetworkName? network) =>
+        new(ns, name, network, AwaitsPolicies: true, IsIngressIsolated: true, IsEgressIsolated: true, []);
+
     // ImmutableArray compares by reference, but this record needs value equality.
     public bool Equals(PodPolicies? other) => other is not null
         && (Key, AwaitsPolicies, IsIngressIsolated, IsEgressIsolated, LogsDrops, HasAuditedDomains)

@@ -33,6 +33,11 @@ public sealed record PoliciesChanged(
     [JsonPropertyName("anyExist")]
     public bool? ClusterHasPolicies { get; init; }
 
+    /// <summary>The new value of <see cref="PolicyState.DeletedPods"/>; null if unchanged. Earlier releases ignore it.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    [Redact(Sensitive.Uid)]
+    public ImmutableArray<string>? DeletedPods { get; init; }
+
     /// <summary>What each object changed, if there are several; else null. <see cref="Reason"/> then names the first few. Earlier releases ignore it.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public ImmutableArray<PolicyChangeCause>? Causes { get; init; }
@@ -43,7 +48,7 @@ public sealed record PoliciesChanged(
     public static PersistenceId Stream(NodeName node) => new(StreamKind, node.Value);
 
     [JsonIgnore]
-    public bool IsEmpty => HasSynced is null && ClusterHasPolicies is null
+    public bool IsEmpty => HasSynced is null && ClusterHasPolicies is null && DeletedPods is null
         && Rules.IsEmpty && RemovedRules.IsEmpty && Sets.IsEmpty && RemovedSets.IsEmpty && Pods.IsEmpty && RemovedPods.IsEmpty;
 
     /// <summary>The cause id that the cookies of policy flows carry, with its text. It is recorded here because the flows derive from these events.</summary>

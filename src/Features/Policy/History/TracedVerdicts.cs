@@ -11,7 +11,7 @@ public static class TracedVerdicts
     public static PolicyVerdict? EvaluatePolicies(this TracedEndpoints ends, NodeState state, PolicyDirection direction) =>
         (direction == PolicyDirection.Egress ? ends.Source : ends.Target) is { } end
         && state.Ports.GetValueOrDefault(end)?.Request is { Pod: { } pod } request
-        && state.Policies.Pods.GetValueOrDefault(PodPolicies.KeyOf(pod.Namespace, pod.Name, request.Virtual?.Network)) is { } policies
+        && state.Policies.PoliciesOf(pod, request.Virtual?.Network) is { } policies
             ? Evaluate(PolicyEvaluator.Of(state), state, policies, direction, ends.Connection)
             : null;
 

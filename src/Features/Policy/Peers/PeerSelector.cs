@@ -65,6 +65,9 @@ public sealed class PeerSelector : IEquatable<PeerSelector>, IComparable<PeerSel
     /// <exception cref="FormatException">The text is not a valid selector.</exception>
     public static PeerSelector Parse(string text) => PeerSelectorText.Parse(text);
 
+    /// <summary>Whether a set's name is the text of a selector of pods.</summary>
+    public static bool NamesPods(string set) => PeerSelectorText.NamesPods(set);
+
     /// <exception cref="InvalidOperationException">It selects nodes, whose ports have no names.</exception>
     public PeerSelector WithPorts(IEnumerable<PortName> ports) =>
         new(RequirePods(), null, [.. ports.Distinct().OrderBy(p => p.ToString(), StringComparer.Ordinal)], Block, Attachments);

@@ -21,6 +21,8 @@ internal static partial class PeerSelectorText
         return ParseWithoutPrefix(text[PeerSelector.SourcePrefix.Length..]) is { SelectsHosts: true } hosts ? hosts.AsSource() : throw InvalidSelector(text);
     }
 
+    public static bool NamesPods(string text) => SelectorPattern().Match(text).Groups["kind"].Value == "pods";
+
     private static PeerSelector ParseWithoutPrefix(string text)
     {
         if (text == $"{PeerSelector.ApiServer}")

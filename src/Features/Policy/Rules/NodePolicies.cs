@@ -23,6 +23,7 @@ public sealed class NodePolicies
     private readonly UsedRules _rules = new();
     private readonly HashSet<PolicyPods.Entry> _outdatedPods = [];
     private readonly List<PolicyPods.Entry> _removedPods = [];
+    private readonly Dictionary<(string Namespace, string Name), ImmutableArray<NetworkName?>> _heldPods = [];
 
     /// <summary>The secret that makes new <see cref="PolicyRule.DomainLabel"/>s unpredictable. Set it if the rules become flows.</summary>
     public ImmutableArray<byte> DomainLabelKey { get; init; } = [];
@@ -96,6 +97,16 @@ public sealed class NodePolicies
         var entry = _pods.GetOrAdd(ns, name);
         entry.Pod = null;
         _outdatedPods.Add(entry);
+    }
+
+    /// <summary>Blocks a pod's traffic on some networks whatever its labels, because some policies can't be read. No network ends that.</summary>
+    public void HoldPod(string ns, string name, ImmutableArray<NetworkName?> networks)
+    {
+        if (networks.IsEmpty)
+            _heldPods.Remove((ns, name));
+        else
+            _heldPods[(ns, name)] = networks;
+        _outdatedPods.UnionWith(_pods.InScope(ns).Where(pod => pod.Name == name));
     }
 
     /// <summary>Sets the members of a <see cref="FollowedSelectors"/> set. Members of other sets are ignored.</summary>
@@ -174,17 +185,24 @@ public sealed class NodePolicies
     private UsedRules UpToDateRules()
     {
         foreach (var pod in _outdatedPods)
-            Replace(pod, pod.Pod is null ? ClosedRules(pod) : pod.Pod.IsHostNetwork ? [] : MatchingRules(pod, pod.Pod));
+            Replace(pod, RulesOf(pod));
         _removedPods.ForEach(pod => Replace(pod, []));
         _outdatedPods.Clear();
         _removedPods.Clear();
         return _rules;
     }
 
+    private IEnumerable<PodRules> RulesOf(PolicyPods.Entry entry)
+    {
+        if (entry.Pod is not { } pod || _heldPods.ContainsKey((entry.Namespace, entry.Name)))
+            return ClosedRules(entry);
+        return pod.IsHostNetwork ? [] : MatchingRules(entry, pod);
+    }
+
     /// <summary>A pod with unknown labels is also blocked on each virtual network for which its namespace has policies.</summary>
     private IEnumerable<PodRules> ClosedRules(PolicyPods.Entry pod) =>
         _bySubject.InNamespace(pod.Namespace).Where(p => p.Definition.Attachments is not null).SelectMany(p => p.Networks).Select(n => n.Network)
-            .Append(null).Distinct()
+            .Concat(_heldPods.GetValueOrDefault((pod.Namespace, pod.Name), [])).Append(null).Distinct()
             .Select(network => PodRules.Closed(pod.Namespace, pod.Name, network, _loggedNamespaces.Contains(pod.Namespace)));
 
     private IEnumerable<PodRules> MatchingRules(PolicyPods.Entry entry, PodInfo pod)

@@ -1,6 +1,6 @@
 using Fabric.Actors;
-using Fabric.Agent.Base;
 using Fabric.Egress;
+using Fabric.Kubernetes;
 using Fabric.Messages;
 
 namespace Fabric.Node.Tests.Egress;
@@ -51,21 +51,6 @@ public sealed class EgressFollowerTests
             subject => Assert.Equal("EgressAddress new19 changed: EgressAddress new19 leaves under 192.0.2.19 at node node-b", Narrow(subject)));
 
         string Narrow(string subject) => ((EgressChanged)node.Written[1].Narrow(subject)).Summarize();
-    });
-
-    [Fact]
-    public void The_node_lags_while_a_change_is_not_journalled() => EgressNode.Run(async node =>
-    {
-        node.DiskFault = "the disk is full";
-        node.Put("billing", 1, "pods app=web in namespace default");
-        await Task.Delay(2 * NodeLag.Threshold, node.Time);
-        Assert.EndsWith("are not in effect yet: the disk is full", $"{Lag()}", StringComparison.Ordinal);
-
-        node.DiskFault = null;
-        await node.SettleAsync();
-        Assert.Null(Lag());
-
-        NodeLag? Lag() => NodeLag.Of(node.Queues.GetStatus(), node.Time.GetUtcNow());
     });
 
     [Fact]
@@ -188,16 +173,30 @@ public sealed class EgressFollowerTests
     });
 
     [Fact]
-    public void A_journal_that_takes_nothing_is_tried_again() => EgressNode.Run(async node =>
+    public void A_change_takes_effect_on_a_full_disk_and_is_journalled_later() => EgressNode.Run(async node =>
     {
         node.Attach(node.PutPod("web", "app: web"), 3);
         node.DiskFault = "disk full";
         node.Put("billing", 1, "pods");
         await node.SettleAsync();
-        Assert.Equal("", node.Pods);
+        Assert.Equal(("web:billing", 0), (node.Pods, node.Written.Count));
         node.DiskFault = null;
         await node.SettleAsync();
-        Assert.Equal("web:billing", node.Pods);
+        Assert.Equal(("web:billing", 1), (node.Pods, node.Written.Count));
+    });
+
+    [Fact]
+    public void A_new_pod_waits_for_the_first_object_which_waits_only_briefly_for_labels() => EgressNode.Run(async node =>
+    {
+        node.Api.Api.Before = (_, _) => throw new KubernetesException("GET", ApiFault.Unreachable, "no answer", hadNoEffect: true);
+        node.Attach(new PodRef("default", "unknown", "uid-1"), 3);
+        node.Put("billing", 1, "pods");
+
+        var prepared = node.Follower.PrepareAsync(null!, default);
+
+        Assert.False(prepared.IsCompleted);
+        Assert.Null(await prepared);
+        Assert.Equal((false, ""), (node.Fold.State.Egress.IsEmpty, node.Pods));
     });
 
     [Fact]

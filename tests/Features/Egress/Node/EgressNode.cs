@@ -59,6 +59,8 @@ internal sealed class EgressNode(SimulatedTime time) : IEntityHost, IEgressSourc
     /// <summary>Why the journal takes nothing, or null.</summary>
     public string? DiskFault { get; set; }
 
+    public EgressFollower Follower => _follower!;
+
     public ChangeSignal Changes { get; } = new();
 
     /// <summary>Each pod with the object by which it leaves the cluster, or a dash.</summary>

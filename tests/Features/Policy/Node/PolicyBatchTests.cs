@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json;
+using Fabric.Agent.Base;
 using Fabric.Policy;
 using Fabric.Policy.Agent;
 
@@ -135,7 +136,7 @@ public sealed class PolicyBatchTests
     }, isStarted: false);
 
     [Fact]
-    public void A_node_that_can_not_journal_its_changes_reports_how_long_they_have_waited() => PolicyNode.Run(async node =>
+    public void A_node_that_can_not_journal_its_changes_does_not_lag() => PolicyNode.Run(async node =>
     {
         node.PutPod("db-0", "app: db");
         await node.SettleAsync();
@@ -143,7 +144,8 @@ public sealed class PolicyBatchTests
         Put(node, "db", "db", "web");
         await node.PassAsync(TimeSpan.FromSeconds(20));
 
-        Assert.True(node.Queues.GetStatus().Single(queue => queue.Name == "policies") is { LongestWait.TotalSeconds: > 19, Failure: "the disk is full" });
+        Assert.Single(node.State.Rules);
+        Assert.Null(NodeLag.Of(node.Queues.GetStatus(), node.Queues.Time.GetUtcNow()));
 
         node.DiskFault = null;
         await node.SettleAsync();

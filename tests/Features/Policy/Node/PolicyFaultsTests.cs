@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using Fabric.Kubernetes;
 using Fabric.KubernetesApi;
+using Fabric.Policy;
 
 namespace Fabric.Node.Tests.Policies;
 
@@ -20,7 +21,7 @@ public sealed class PolicyFaultsTests
           scope: Cluster
           names: {kind: ClusterNetworkPolicy, listKind: ClusterNetworkPolicyList, plural: clusternetworkpolicies, singular: clusternetworkpolicy}
           versions:
-            - name: v1alpha2
+            - name: v1beta1
               served: true
               storage: true
               subresources: {status: {}}
@@ -124,17 +125,41 @@ public sealed class PolicyFaultsTests
     });
 
     [Fact]
-    public void An_agent_that_may_not_read_policies_attaches_pods_as_before_and_says_so() => PolicyNode.Run(async node =>
+    public void A_policy_holds_while_its_kind_moves_from_one_version_to_the_next() => PolicyNode.Run(async node =>
     {
-        node.Api.Api.Before = (request, _) => request.Kind.Group.Contains("networking", StringComparison.Ordinal)
-            ? throw new KubernetesException($"{request}", ApiFault.Forbidden, "no role", hadNoEffect: true) : Task.CompletedTask;
-        await node.RestartAsync();
+        node.IsSingleton = true;
         node.PutPod("db-0", "app: db");
+        node.Apply(Definitions.Replace("v1beta1", "v1alpha2", StringComparison.Ordinal));
+        node.Apply(Cluster("Accept").Replace("v1beta1", "v1alpha2", StringComparison.Ordinal));
+        await node.UntilAsync(s => s.Rules.Count == 1);
         await node.SettleAsync();
-        Assert.Null(await node.AddAsync(node.PodRef("db-0"), "10.244.1.5"));
-        Assert.Empty(node.Closed);
-        Assert.Contains(node.Follower.GetStatus().Conditions, c => c.Contains("ClusterRole", StringComparison.Ordinal));
-    }, isStarted: false);
+
+        node.Apply(Definitions);
+        node.Api.Api.BreakWatches();
+        Assert.NotNull(Condition(node));
+        node.Apply(Cluster("Deny"));
+
+        await node.UntilAsync(s => s.Rules.Values.Single().Action == PolicyAction.Deny);
+    });
+
+    [Fact]
+    public void A_kind_in_an_unknown_version_keeps_its_rules_closes_new_pods_and_is_reported() => PolicyNode.Run(async node =>
+    {
+        node.PutPod("db-0", "app: db");
+        node.Apply(Definitions);
+        node.Apply(Cluster("Deny"));
+        await node.UntilAsync(s => s.Rules.Count == 1);
+
+        node.Apply(Definitions.Replace("v1beta1", "v9", StringComparison.Ordinal));
+        await node.RestartAsync();
+        node.PutPod("new", "app: other");
+        await node.SettleAsync();
+        await node.AddAsync(node.PodRef("new"), "10.244.1.5");
+
+        Assert.Single(node.State.Rules);
+        Assert.Equal(["default/new"], node.Closed);
+        Assert.Contains(node.Follower.GetStatus().Conditions, c => c.Contains("ClusterNetworkPolicy is served only as v9", StringComparison.Ordinal));
+    });
 
     [Fact]
     public void Each_mistake_in_an_annotation_gets_an_Event() => PolicyNode.Run(async node =>
@@ -154,14 +179,14 @@ public sealed class PolicyFaultsTests
     });
 
     private static string Cluster(string action) => $$$"""
-        apiVersion: policy.networking.k8s.io/v1alpha2
+        apiVersion: policy.networking.k8s.io/v1beta1
         kind: ClusterNetworkPolicy
         metadata: {name: top}
         spec: {tier: Admin, priority: 10, subject: {namespaces: {}}, ingress: [{name: all, action: {{{action}}}, from: [{namespaces: {}}]}]}
         """;
 
     private static JsonNode? Condition(PolicyNode node) =>
-        node.Api.Api.State.Get(node.Api.Api.State.Find("policy.networking.k8s.io", "v1alpha2", "clusternetworkpolicies")!, null, "top")["status"]?["conditions"]?.AsArray()
+        node.Api.Api.State.Get(node.Api.Api.State.Find("policy.networking.k8s.io", "v1beta1", "clusternetworkpolicies")!, null, "top")["status"]?["conditions"]?.AsArray()
             .SingleOrDefault(c => c!["type"]!.ToString() == "fabric.cni.dev/Accepted");
 
     private static async Task<ImmutableArray<EventObject>> EventsAsync(PolicyNode node) =>

@@ -141,7 +141,7 @@ public sealed class PolicyFollowerTests
         node.PutPod("web-0", "app: web");
         await node.SettleAsync();
         var (changes, requests) = (node.Changes.Count, node.Api.Requests.Count);
-        var ready = node.Follower.PrepareAsync(node.PodRef("web-0"), default);
+        var ready = node.Follower.PrepareAsync(node.PodRef("web-0"), null, default);
         Assert.True(ready.IsCompletedSuccessfully);
         Assert.Null(await ready);
         Assert.Equal((changes, requests), (node.Changes.Count, node.Api.Requests.Count));
@@ -164,7 +164,7 @@ public sealed class PolicyFollowerTests
 
         Assert.Null(await node.AddAsync(isolated, "10.244.1.6"));
         Assert.Null(await node.AddAsync(free, "10.244.1.7"));
-        Assert.Null(await node.Follower.PrepareAsync(db, default));
+        Assert.Null(await node.Follower.PrepareAsync(db, null, default));
         Assert.Equal(["default/db-1", "default/other"], node.Closed);
         Assert.True(node.State.Pods["default/db-1"].AwaitsPolicies && node.State.Pods["default/other"].AwaitsPolicies);
         Assert.False(node.State.Pods["default/db-0"].AwaitsPolicies);
@@ -247,14 +247,13 @@ public sealed class PolicyFollowerTests
     }
 
     [Fact]
-    public void A_change_that_can_not_be_journalled_is_not_applied_and_holds_up_its_pod() => PolicyNode.Run(async node =>
+    public void A_change_that_can_not_be_journalled_holds_up_its_pod() => PolicyNode.Run(async node =>
     {
         node.PutPolicy("db", Web);
         await node.SettleAsync();
         node.PutPod("db-0", "app: db");
         node.DiskFault = "the disk is full";
         Assert.Contains("the disk is full", await node.AddAsync(node.PodRef("db-0"), "10.244.1.5"));
-        Assert.Empty(node.State.Pods);
         // The answer is lost, and the append repeated: it must be there once.
         node.LosesAnswers = true;
         await node.SettleAsync();

@@ -13,6 +13,7 @@ using Fabric.Messages;
 using Fabric.Node.Tests.Kubernetes;
 using Fabric.Policy;
 using Fabric.Policy.Agent;
+using Fabric.TestSetup;
 
 namespace Fabric.Node.Tests.Policies;
 
@@ -60,6 +61,8 @@ internal sealed class PolicyNode(SimulatedTime time) : IEntityHost
     /// <summary>Whether an append that fails has been written all the same.</summary>
     public bool LosesAnswers { get; set; }
 
+    public AgentSlices Unjournalled { get; } = new();
+
     public PolicyState State => Fold.State.Policies;
 
     /// <param name="isStarted">Whether the test begins with a running agent.</param>
@@ -77,7 +80,8 @@ internal sealed class PolicyNode(SimulatedTime time) : IEntityHost
         Fold = new NodeProjection(_journal, NodeEvents.Catalog, new HlcClock(time, default));
         await Fold.LoadAsync(default);
         var pods = new KnownPods(Api.Api, Name, time, Api.Log<KnownPods>(), () => 0);
-        Follower = new PolicyFollower(Api.Api, pods, SampleOptions.Parameters(Name.Value).Options, Fold, this, Others, Queues, Api.Loggers, () => 0)
+        Follower = new PolicyFollower(Api.Api, pods, SampleOptions.Parameters(Name.Value).Options, Fold, this, Others, Queues, Api.Loggers, () => 0,
+            Unjournalled)
         {
             OnPodClosed = (pod, _) => Closed.Add($"{pod}"),
             IsLeader = () => IsSingleton,
@@ -143,13 +147,15 @@ internal sealed class PolicyNode(SimulatedTime time) : IEntityHost
     public Task DeleteAsync<T>(ResourceKind<T> kind, string? ns, string name)
         where T : class, IApiObject => new SimulatedKubernetesApi(Api.Api.State).DeleteAsync(kind, ns, name, null, default);
 
+    public void ForceDeletePod(string name) => Api.Api.State.Delete(BuiltInKinds.Pods, "default", name, new DeleteOptions(GracePeriodSeconds: 0));
+
     public PodRef PodRef(string name) =>
         new("default", name, Api.Api.State.Get(BuiltInKinds.Pods, "default", name)["metadata"]!["uid"]!.GetValue<string>());
 
     /// <summary>What ADD does for a pod, as far as policies need it.</summary>
     public async Task<string?> AddAsync(PodRef pod, string address)
     {
-        if (await Follower.PrepareAsync(pod, default) is { } fault)
+        if (await Follower.PrepareAsync(pod, null, default) is { } fault)
             return fault;
         Attach(pod, address);
         return null;

@@ -88,7 +88,7 @@ public sealed class TrafficPolicyFollowerTests
         await node.SettleAsync();
 
         // This node has no bridge, so it does not know the pod network.
-        Assert.StartsWith("the peers that TrafficPolicy default/db, egress[0] denies", await node.AddAsync(node.PodRef("db-0"), "10.244.1.5"),
+        Assert.StartsWith("the peers of TrafficPolicy default/db, egress[0] are not known", await node.AddAsync(node.PodRef("db-0"), "10.244.1.5"),
             StringComparison.Ordinal);
 
         Install(node, "{podSelector: {}, isolate: [], egress: [{action: Deny, to: [{nodeSelector: {}}]}]}");

@@ -28,6 +28,7 @@ internal sealed class PodChangeFilter(PoliciesChanged change, PolicyState state)
             change.Pods.RemoveAll(entry => !IsSelected(entry)), change.RemovedPods.RemoveAll(key => !IsSelected(state.Pods[key])))
         {
             ClusterHasPolicies = change.ClusterHasPolicies == true ? true : null,
+            DeletedPods = change.DeletedPods,
         };
 
         bool IsSelected(PodPolicies entry) => pods.Any(pod => IsOf(entry, pod));

@@ -8,7 +8,7 @@ namespace Fabric.Policy.Agent;
 /// <remarks>Lives on the event loop.</remarks>
 /// <param name="onApplied">Receives the time from a batch's first change to the confirmation of its flows.</param>
 internal sealed class PolicyBatchWriter(
-    ReceivedPolicies policies, SliceWriter<PolicyState, PoliciesChanged> journal, NodeProjection projection, TimeProvider time, Action<TimeSpan> onApplied)
+    ReceivedPolicies policies, EnforcedSlice<PolicyState, PoliciesChanged> journal, NodeProjection projection, TimeProvider time, Action<TimeSpan> onApplied)
 {
     /// <summary>How long a change waits for the members of its new peer sets (the addresses that selectors match).</summary>
     private static readonly TimeSpan s_membersTimeout = TimeSpan.FromSeconds(1);
@@ -34,9 +34,11 @@ internal sealed class PolicyBatchWriter(
     private TimeSpan _compileTime;
 
     /// <summary>Whether changes were received that are not in the journal.</summary>
-    public bool HasBacklog => policies.HasQueued || policies.BatchReceivedAt is not null;
+    public bool HasBacklog => policies.HasQueued || policies.BatchReceivedAt is not null || journal.JournalFault is not null;
 
-    private TimeSpan MembersTimeout => !journal.State.HasSynced && !projection.State.Ports.IsEmpty ? s_recoveryMembersTimeout : s_membersTimeout;
+    private bool IsRecovering => !journal.State.HasSynced && !projection.State.Ports.IsEmpty;
+
+    private TimeSpan MembersTimeout => IsRecovering ? s_recoveryMembersTimeout : s_membersTimeout;
 
     /// <summary>Completes once a pass has journalled the changes received so far that concern the pod.</summary>
     /// <returns>Why they can't be journalled, or null.</returns>
@@ -61,16 +63,15 @@ internal sealed class PolicyBatchWriter(
         return _unconfirmed.Count < before;
     }
 
-    /// <summary>A pass before all policies have been read, in which only the closed pods are journalled.</summary>
-    public async Task<WorkResult> WriteBeforeSyncAsync(Func<PolicyState, PoliciesChanged> closedPods)
+    /// <summary>A pass before all policies have been read, in which only closed pods and the members of known sets change.</summary>
+    public async Task<WorkResult> WriteBeforeSyncAsync(Func<PolicyState, PoliciesChanged> change)
     {
         // This already requests the members of the selectors.
         policies.ApplyQueued();
         _newAddresses.Clear();
-        var fault = await WriteAsync(_waitingPods.Count, state => PolicyChangeSplitter.Split(closedPods(state)));
-        if (fault is null)
-            policies.EndBatch();
-        return WorkResult.FailedIf(fault);
+        await WriteAsync(_waitingPods.Count, state => PolicyChangeSplitter.Split(change(state)));
+        policies.EndBatch();
+        return WorkResult.RequeueAfter(journal.RetryDelay);
     }
 
     /// <summary>One pass. The result says when the next one is due.</summary>
@@ -90,6 +91,8 @@ internal sealed class PolicyBatchWriter(
             policies.ApplyQueued();
         policies.TakeRequestedMembers();
         _compileTime += time.GetElapsedTime(compilingAt);
+        if (IsRecovering && _waitingPods.Count == 0 && LacksDeniedPeers())
+            return WorkResult.ContinueAfter(s_membersTimeout);
         var membersWait = BatchMembersWait();
         if (pause == TimeSpan.Zero && membersWait == TimeSpan.Zero)
             return await WriteBatchAsync();
@@ -102,8 +105,7 @@ internal sealed class PolicyBatchWriter(
         var (before, startedAt, causes) = (journal.State, time.GetTimestamp(), policies.Causes);
         _awaitsMembersSince = null;
         _newAddresses.Clear();
-        if (await WriteAsync(_waitingPods.Count, state => causes.ToEvents(policies.ChangeFrom(state), state)) is { } fault)
-            return WorkResult.FailedIf(fault);
+        await WriteAsync(_waitingPods.Count, state => causes.ToEvents(policies.ChangeFrom(state), state));
         if (!ReferenceEquals(before, journal.State))
         {
             _unconfirmed.Enqueue((projection.Journal.LastOrdering, policies.BatchReceivedAt ?? startedAt));
@@ -112,38 +114,36 @@ internal sealed class PolicyBatchWriter(
         }
         _compileTime = TimeSpan.Zero;
         policies.EndBatch();
-        return WorkResult.RequeueAfter(policies.HasQueued ? TimeSpan.Zero : null);
+        return WorkResult.RequeueAfter(policies.HasQueued ? TimeSpan.Zero : journal.RetryDelay);
     }
 
     /// <summary>Journals what the waiting pods need, while the rest of the batch waits.</summary>
     private async Task<WorkResult> WriteUrgentAsync(TimeSpan batchWait, TimeSpan membersWait)
     {
-        // The outcome of a failed write is unknown until it is repeated, so the state may change below.
         var filter = new PodChangeFilter(policies.ChangeFrom(journal.State), journal.State);
-        if (journal.HasUnconfirmedWrite || !_waitingPods.TrueForAll(waiter => filter.CanGoFirst(waiter.Pod)))
-        {
-            if (membersWait == TimeSpan.Zero)
-                return await WriteBatchAsync();
-            if (journal.HasUnconfirmedWrite)
-                return WorkResult.ContinueAfter(membersWait);
-        }
+        if (membersWait == TimeSpan.Zero && !_waitingPods.TrueForAll(waiter => filter.CanGoFirst(waiter.Pod)))
+            return await WriteBatchAsync();
         var waits = _waitingPods.ToLookup(waiter => filter.CanGoFirst(waiter.Pod) ? MembersWait(filter.UsesSet(waiter.Pod)) : membersWait);
         var ready = waits[TimeSpan.Zero].ToList();
         var change = filter.Select([.. ready.Select(waiter => waiter.Pod)], _newAddresses);
         _newAddresses.Clear();
-        var fault = await journal.WriteAsync(state => policies.Causes.ToEvents(change, state));
-        Release(fault is null ? ready : [.. _waitingPods], fault);
-        return fault is not null
-            ? WorkResult.FailedIf(fault)
-            : WorkResult.ContinueAfter(waits.Select(group => group.Key).Where(wait => wait > TimeSpan.Zero).Append(batchWait).Min());
+        await journal.WriteAsync(state => policies.Causes.ToEvents(change, state));
+        Release(journal.JournalFault is null ? ready : [.. _waitingPods], journal.JournalFault);
+        return WorkResult.ContinueAfter(waits.Select(group => group.Key).Where(wait => wait > TimeSpan.Zero).Append(batchWait).Min());
     }
 
     /// <param name="waiters">How many of the waiting pods the write serves. Those that come during the write may need later changes.</param>
-    private async Task<string?> WriteAsync(int waiters, Func<PolicyState, IEnumerable<PoliciesChanged>> diff)
+    private async Task WriteAsync(int waiters, Func<PolicyState, IEnumerable<PoliciesChanged>> diff)
     {
-        var fault = await journal.WriteAsync(diff);
-        Release(_waitingPods.GetRange(0, fault is null ? waiters : _waitingPods.Count), fault);
-        return fault;
+        await journal.WriteAsync(diff);
+        Release(_waitingPods.GetRange(0, journal.JournalFault is null ? waiters : _waitingPods.Count), journal.JournalFault);
+    }
+
+    /// <summary>Whether the batch would open what the flows of the lost journal deny.</summary>
+    private bool LacksDeniedPeers()
+    {
+        var missing = policies.MissingSets(journal.State).Select(set => set.Set).ToHashSet(StringComparer.Ordinal);
+        return missing.Count > 0 && policies.ChangeFrom(journal.State).Rules.Any(rule => DeniedPeers.IsIncomplete(rule, set => !missing.Contains(set)));
     }
 
     private void Release(List<(PodRef Pod, TaskCompletionSource<string?> Done)> waiters, string? fault)

@@ -19,7 +19,7 @@ internal static class PolicyChangeSplitter
     {
         if (change.IsEmpty)
             yield break;
-        var part = Empty(change.Reason);
+        var part = Empty(change.Reason) with { DeletedPods = change.DeletedPods };
         var size = 0;
         foreach (var (bytes, add) in Pieces(change))
         {

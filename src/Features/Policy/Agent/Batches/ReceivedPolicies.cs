@@ -18,6 +18,11 @@ internal sealed class ReceivedPolicies(
 
     private long _queuedAt;
 
+    /// <summary>The selectors of the journal's sets, while they are followed because the policies can't be read.</summary>
+    private ImmutableSortedSet<PeerSelector> _journalledSelectors = [];
+
+    private ImmutableArray<string> _deletedPods = [];
+
     public bool HasQueued => _queued.Count > 0;
 
     /// <summary>When the oldest change was received that is applied but not journalled; null if there is none.</summary>
@@ -44,6 +49,38 @@ internal sealed class ReceivedPolicies(
         _policies.SetMembers(selector, members);
         Causes.Add(selector, members, reason);
     });
+
+    /// <inheritdoc cref="PolicyState.DeletedPods"/>
+    public void EnqueueDeletedPods(ChangedObject cause, ImmutableArray<string> uids) => Enqueue(cause, _ => _deletedPods = uids);
+
+    /// <summary>Follows the pods in the journal's sets, so that a rule does not allow an address for its next owner while the policies can't be read.</summary>
+    /// <returns>How the sets differ from the journal's.</returns>
+    public ImmutableArray<PeerSetChanged> FollowJournalledSets(PolicyState state)
+    {
+        if (_journalledSelectors.IsEmpty)
+        {
+            _journalledSelectors = [.. state.Sets.Keys.Where(PeerSelector.NamesPods).Select(PeerSelector.Parse)];
+            follow(FollowedSelectors.Union(_journalledSelectors));
+        }
+        return
+        [
+            .. from selector in _journalledSelectors
+               let members = membersOf(selector)
+               where members is not null
+               select PeerSetChanged.Between($"{selector}", state.Sets.GetValueOrDefault($"{selector}", []), members) into change
+               where !change.Added.IsEmpty || !change.Removed.IsEmpty
+               select change,
+        ];
+    }
+
+    /// <summary>Ends <see cref="FollowJournalledSets"/>.</summary>
+    public void UnfollowJournalledSets()
+    {
+        if (_journalledSelectors.IsEmpty)
+            return;
+        _journalledSelectors = [];
+        follow(FollowedSelectors);
+    }
 
     /// <summary>Adds the queued changes to the batch, and subscribes to the selectors that they need.</summary>
     public void ApplyQueued()
@@ -78,6 +115,7 @@ internal sealed class ReceivedPolicies(
     {
         HasSynced = state.HasSynced ? null : true,
         ClusterHasPolicies = state.ClusterHasPolicies == _policies.HasPolicies ? null : _policies.HasPolicies,
+        DeletedPods = state.DeletedPodsChange(_policies.HasPolicies ? _deletedPods : []),
     };
 
     /// <summary>Called when the journal has the batch.</summary>
@@ -102,6 +140,7 @@ internal sealed class ReceivedPolicies(
             else
                 _requestedAt.Remove(selector);
         }
-        follow(FollowedSelectors = needed);
+        FollowedSelectors = needed;
+        follow(needed.Union(_journalledSelectors));
     }
 }

@@ -29,7 +29,7 @@ public readonly record struct HostTranslation(ConnectionTuple Dialled, Connectio
         [
             .. from port in state.Ports.Values
                where port is { IsDesired: true, Request: { Virtual: null, Pod: not null } }
-               let pod = state.Policies.Pods.GetValueOrDefault(PodPolicies.KeyOf(port.Request!.Pod!.Namespace, port.Request.Pod.Name, null))
+               let pod = state.Policies.PoliciesOf(port.Request!.Pod!, null)
                where pod is not null
                from address in port.Addresses
                from dialled in byClient[address.Address].GroupBy(translation => translation.Dialled, translation => translation.Real)

@@ -61,7 +61,7 @@ public sealed class PolicyCounters
         let pod = port.Request!.Pod!
         let network = port.Request!.Virtual?.Network
         let vni = network is { } other ? state.Networks.GetValueOrDefault(other)?.Vni : state.Bridge.Configured?.Vni
-        let policies = state.Policies.Pods.GetValueOrDefault(PodPolicies.KeyOf(pod.Namespace, pod.Name, network))
+        let policies = state.Policies.PoliciesOf(pod, network)
         where vni is not null && policies is not null
         from address in port.Addresses
         select (policies, vni.Value, address.Address);

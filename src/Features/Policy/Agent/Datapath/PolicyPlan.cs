@@ -210,13 +210,13 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
         port.Request?.Virtual is { } v ? state.Networks.GetValueOrDefault(v.Network)?.Vni : bridge.Vni;
 
     private static PodPolicies? PoliciesOf(PortState port, NodeState state) => port.Request?.Pod is { } pod
-        ? state.Policies.Pods.GetValueOrDefault(PodPolicies.KeyOf(pod.Namespace, pod.Name, port.Request.Virtual?.Network))
+        ? state.Policies.PoliciesOf(pod, port.Request.Virtual?.Network)
         : null;
 
     /// <summary>Plans the node's own flows only while a pod needs them: without them, packets need fewer entries in the datapath cache.</summary>
     private void PlanNode(PolicyState policies)
     {
-        var isNeeded = !policies.Pods.IsEmpty;
+        var isNeeded = policies.FiltersPods;
         if (isNeeded && !_hasNodeParts)
             _flows.Add(_nodeParts);
         else if (_hasNodeParts && !isNeeded)

@@ -28,7 +28,7 @@ public sealed record PortFilter(
         var sets = rules.SelectMany(rule => rule.Peers ?? []).Distinct().ToImmutableDictionary(set => set, set => state.Sets.GetValueOrDefault(set, []));
         return new PortFilter(pod, rules, sets, IsMirrorOutput: (port.Mirrors ?? []).Any(role => role.Output));
 
-        PodPolicies? PoliciesOn(NetworkName? network) => state.Pods.GetValueOrDefault(PodPolicies.KeyOf(name.Namespace, name.Name, network));
+        PodPolicies? PoliciesOn(NetworkName? network) => state.PoliciesOf(name, network);
     }
 
     public bool IsIsolated(PolicyDirection direction) => direction == PolicyDirection.Ingress ? Pod.IsIngressIsolated : Pod.IsEgressIsolated;
