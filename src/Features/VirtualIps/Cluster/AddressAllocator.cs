@@ -12,7 +12,8 @@ internal static class AddressAllocator
     public static Decision Allocate(State state, Command.AllocateIp request, DateTimeOffset at)
     {
         var current = state.Find(request.Owner.Uid, request.IsV6);
-        if (current is var (address, allocation) && (request.Requested is null || request.Requested == address))
+        var wanted = request.Requested ?? RestoredAddress(state, request);
+        if (current is var (address, allocation) && (wanted is null || wanted == address))
         {
             var mustRelease = MustRelease(state, address, request);
             if (allocation.Sharing == request.Sharing && !mustRelease)
@@ -25,13 +26,23 @@ internal static class AddressAllocator
         }
         if ((request.Requested is { } requested ? CheckRequested(state, request, requested) : null) is { } refusal)
             return new Decision.Rejected(refusal);
-        if ((request.Requested ?? Choose(state, request)) is not { } chosen)
+        if ((wanted ?? Choose(state, request)) is not { } chosen)
             return Decision.Reject(RejectionCode.PoolExhausted, DescribeExhaustion(state, request));
         var allocated = new ClusterAddressEvent.VirtualIpAllocated(chosen, PoolOf(state, request, chosen)!, request.Owner, at, request.Sharing);
         return current is var (old, former)
             ? Decision.AcceptAndReply(new Reply.IpAllocated(chosen),
                 new ClusterAddressEvent.VirtualIpReleased(old, former.Owner, $"{request.Owner} asks for {chosen} instead", at), allocated)
             : Decision.AcceptAndReply(new Reply.IpAllocated(chosen), allocated);
+    }
+
+    /// <summary>The address in the owner's status, if it can have it. A restore writes the status last, when the owner may have another.</summary>
+    private static IpAddress? RestoredAddress(State state, Command.AllocateIp request)
+    {
+        if (request.Preferred is not { } published || PoolOf(state, request, published) is null)
+            return null;
+        // The status still has an address that the owner has just left.
+        var isOutdated = state.Quarantined.GetValueOrDefault(published)?.Owner.Uid == request.Owner.Uid;
+        return !isOutdated && IsAvailable(state, published, request) ? published : null;
     }
 
     private static Rejection? CheckRequested(State state, Command.AllocateIp request, IpAddress requested)

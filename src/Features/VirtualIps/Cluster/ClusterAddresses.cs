@@ -37,10 +37,10 @@ public sealed class ClusterAddresses : IReplicatedEntity<ClusterAddresses.State>
 
         public sealed record RemovePool(string Pool, string Reason) : Command;
 
-        /// <summary>Allocates an address of one family. An owner keeps its current address, unless it requests another that is free.</summary>
+        /// <summary>Allocates an address of one family. An owner keeps its current address, unless it requests or publishes another that is free.</summary>
         /// <param name="Pools">The matching pools, in order of preference.</param>
         /// <param name="Requested">The specific address that the owner requests; null for any.</param>
-        /// <param name="Preferred">The owner's previously published address, which is preferred if it is free.</param>
+        /// <param name="Preferred">The address in the owner's status.</param>
         /// <param name="Sharing">The owner's sharing key and ports; null if it does not share its address.</param>
         public sealed record AllocateIp(AddressOwner Owner, bool IsV6, ImmutableArray<string> Pools, IpAddress? Requested = null, IpAddress? Preferred = null,
             AddressSharing? Sharing = null) : Command

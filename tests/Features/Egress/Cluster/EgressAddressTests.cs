@@ -60,6 +60,22 @@ public sealed class EgressAddressTests
     }, hasSchema: false);
 
     [Fact]
+    public void A_restored_object_keeps_its_address_whether_it_comes_before_or_after_its_pool() => Play(async (world, api) =>
+    {
+        api.Egress("early", "namespaceSelector: {}");
+        api.ShowEgress("early", "192.0.2.5");
+        await world.Until(() => api.SaysOfEgress("early").StartsWith("192.0.2.5 at  False Pending", StringComparison.Ordinal));
+        api.Pool("public", "192.0.2.0/29");
+        api.Egress("late", "namespaceSelector: {}");
+        await world.Until(() => api.SaysOfEgress("late").StartsWith("192.0.2.1 at node-0000 True", StringComparison.Ordinal));
+
+        api.ShowEgress("late", "192.0.2.6");
+
+        await world.Until(() => api.SaysOfEgress("late").StartsWith("192.0.2.6 at node-0000 True", StringComparison.Ordinal));
+        Assert.StartsWith("192.0.2.5 at node-0000 True", api.SaysOfEgress("early"), StringComparison.Ordinal);
+    });
+
+    [Fact]
     public void A_pool_that_names_one_kind_is_for_that_kind_only() => Play(async (world, api) =>
     {
         api.Pool("services", "192.0.2.1-192.0.2.2", ", serviceSelector: {}");

@@ -40,11 +40,20 @@ internal sealed class AddressApi
     public void Egress(string name, string spec, string metadata = "") => _state.LoadText(
         $$$"""{apiVersion: fabric.cni.dev/v1alpha1, kind: EgressAddress, metadata: {name: {{{name}}} {{{metadata}}}}, spec: { {{{spec}}} }}""");
 
+    /// <summary>As a restore from a backup writes it.</summary>
+    public void ShowEgress(string name, string address)
+    {
+        var kind = Kind("fabric.cni.dev", "v1alpha1", "egressaddresses");
+        var egress = _state.Get(kind, null, name);
+        egress["status"] = JsonNode.Parse($$"""{"addresses": ["{{address}}"]}""");
+        _state.Replace(kind, null, name, egress, "status", WriteOptions.None);
+    }
+
     public void DeleteEgress(string name) => _state.Delete(Kind("fabric.cni.dev", "v1alpha1", "egressaddresses"), null, name, DeleteOptions.None);
 
     /// <summary>An EgressAddress object's status as <c>192.0.2.1 at node-b True Serves: what it says</c>.</summary>
     public string SaysOfEgress(string name) => _state.Get(Kind("fabric.cni.dev", "v1alpha1", "egressaddresses"), null, name)["status"] is { } status
-        && status["conditions"]![0] is { } ready
+        && status["conditions"]?[0] is { } ready
             ? $"{string.Join(',', status["addresses"]!.AsArray())} at {status["node"]} {ready["status"]} {ready["reason"]}: {ready["message"]}"
             : "nothing";
 

@@ -81,6 +81,55 @@ public sealed class ServiceAddressTests
     });
 
     [Fact]
+    public void A_restored_status_replaces_a_new_address_or_an_Event_names_the_old_one() => Play(async (world, api) =>
+    {
+        api.Pool("public", "192.0.2.0/29, '2001:db8::/125'");
+        api.Service("web", clusterIps: "10.96.0.7, 'fd00::7'");
+        await world.Until(() => api.Shown("web") == "192.0.2.1,2001:db8::1");
+        api.Service("rival");
+        await world.Until(() => api.Shown("rival") == "192.0.2.2");
+
+        api.Show("web", """[{"ip": "192.0.2.5"}, {"ip": "2001:db8::5"}]""");
+        await Task.Delay(While, world.Time);
+        api.Show("rival", """[{"ip": "192.0.2.5"}]""");
+        await Task.Delay(While, world.Time);
+
+        Assert.Equal(("192.0.2.5,2001:db8::5", "192.0.2.2"), (api.Shown("web"), api.Shown("rival")));
+        Assert.Equal("192.0.2.2 192.0.2.5 2001:db8::5", string.Join(' ', (await world.AddressesAsync()).Allocations.Keys));
+        Assert.Equal(["FabricAddressChanged rival: its previous address 192.0.2.5 is in use by Service default/web, so it has 192.0.2.2 now"], api.Events());
+    });
+
+    [Fact]
+    public void Services_that_Velero_restores_wait_for_their_status_and_take_none_of_each_others_addresses() => Play(async (world, api) =>
+    {
+        api.Pool("public", "192.0.2.0/29");
+        foreach (var name in (string[])["a", "b", "without-status"])
+            api.Service(name, metadata: ", labels: {velero.io/restore-name: monday}");
+        await Task.Delay(TimeSpan.FromSeconds(2), world.Time);
+        Assert.Equal(("", ""), (api.Shown("a"), api.Shown("b")));
+
+        api.Show("a", """[{"ip": "192.0.2.2"}]""");
+        api.Show("b", """[{"ip": "192.0.2.1"}]""");
+
+        await world.Until(() => api.Shown("without-status") == "192.0.2.3");
+        Assert.Equal(("192.0.2.2", "192.0.2.1"), (api.Shown("a"), api.Shown("b")));
+        Assert.Empty(api.Events());
+    });
+
+    [Fact]
+    public void A_Service_of_Fabrics_class_that_is_restored_before_its_pool_keeps_its_address() => Play(async (world, api) =>
+    {
+        api.Service("web", ", loadBalancerClass: fabric.cni.dev/load-balancer");
+        api.Show("web", """[{"ip": "192.0.2.5"}]""");
+        await world.Until(() => api.Events().Any());
+
+        api.Pool("public", "192.0.2.0/29");
+
+        await world.Until(() => api.Says("public").StartsWith("1 used", StringComparison.Ordinal));
+        Assert.Equal("192.0.2.5", api.Shown("web"));
+    });
+
+    [Fact]
     public void A_Service_that_is_no_load_balancer_any_more_loses_the_address_from_its_status_first() => Play(async (world, api) =>
     {
         api.Pool("public", "192.0.2.7");

@@ -36,6 +36,7 @@ internal static class EgressAddressReader
             [.. (egress.Status?.Addresses ?? []).Select(IpAddress.ParseOrNull).OfType<IpAddress>()], meta.Generation ?? 0, pods)
         {
             HasFabricClass = true,
+            IsRestored = AddressClaim.HasRestoreLabel(meta),
             RequestedAddresses = requested,
             Fault = fault,
             Families = requested.IsEmpty ? [.. clusterCidrs.Select(c => c.Cidr.IsV6).Distinct().Order()] : [.. requested.Select(a => a.IsV6)],

@@ -18,7 +18,8 @@ internal static class EgressStatus
         var (old, allocated) = (egress.Status ?? new EgressAddressStatus(), result.Allocated.Sort());
         var (reason, message) = Condition(result, allocated, [.. allocated.Where(a => NodeOf(a) is null)]);
         var (conditions, isSame) = StatusPatch.WithReadyCondition(old.Conditions ?? [], reason == "Serves", reason, message, now);
-        var (addresses, node) = (allocated.Select(a => a.ToString()).ToArray(), string.Join(',', allocated.Select(NodeOf).OfType<NodeName>().Distinct()));
+        var addresses = (result.Addresses is null ? result.Claim.StatusAddresses : allocated).Select(a => a.ToString()).ToArray();
+        var node = string.Join(',', allocated.Select(NodeOf).OfType<NodeName>().Distinct());
         return isSame && old.ObservedGeneration == generation && (old.Addresses ?? []).SequenceEqual(addresses) && (old.Node ?? "") == node ? null
             : StatusPatch.Serialize(egress.Metadata.ResourceVersion!, new JsonObject
             {

@@ -12,8 +12,12 @@ namespace Fabric.VirtualIps.Agent;
 /// <param name="source">Null outside Kubernetes.</param>
 public sealed class AddressController(LeaderTerm term, IAddressObjects? source, bool ignoresExcludeLabel) : ISingletonController, IRangeOwner
 {
+    /// <summary>How long a restored object waits for its former status. Velero's write of it may fail if Fabric's comes first.</summary>
+    private static readonly TimeSpan s_restoreGrace = TimeSpan.FromSeconds(5);
+
     private readonly ClusterEntity<ClusterAddresses.State> _addresses = term.Entities.Get(ClusterAddresses.Stream);
     private readonly QuarantineTimer<IpAddress, ClusterAddresses.AddressQuarantine> _quarantine = new(term.Time);
+    private readonly QuarantineTimer<string, AddressOwner> _restores = new(term.Time);
     private readonly AddressAssigner _assigner = new(term, ignoresExcludeLabel);
 
     /// <summary>The last result for the claims, and its inputs. Most of the leader's rounds have other causes, and need not evaluate all claims.</summary>
@@ -76,7 +80,9 @@ public sealed class AddressController(LeaderTerm term, IAddressObjects? source, 
     private async Task<(ClaimStatuses Statuses, TimeSpan? Retry)> SettleAsync(
         AddressObservation objects, ClusterAddresses.State before, Dictionary<string, string> refused, CancellationToken cancellationToken)
     {
-        var (refusals, retry) = await AllocateClaimsAsync(objects.Claims, cancellationToken);
+        var (due, nextDue) = WithoutRestoring(objects.Claims);
+        var (refusals, retry) = await AllocateClaimsAsync(due, cancellationToken);
+        retry = MinDelay(retry, nextDue);
         var allocations = AllocationsByUid();
         var statuses = objects.Claims.Where(s => refusals.Contains(s.Ref.Uid)).ToImmutableSortedDictionary(s => s.Ref.Uid, StatusOf, StringComparer.Ordinal);
         // If this pass has changed the state, the next one evaluates the claims once more.
@@ -85,6 +91,16 @@ public sealed class AddressController(LeaderTerm term, IAddressObjects? source, 
 
         AddressClaimStatus StatusOf(AddressClaim s) => Evaluate(s, allocations).DesiredStatus(
             [.. refusals[s.Ref.Uid].OfType<string>(), .. refused.TryGetValue(s.Ref.Uid, out var reason) ? [reason] : Array.Empty<string>()]);
+    }
+
+    /// <summary>Leaves out the restored objects that may yet get their former status. A new address for one could be the former address of the next.</summary>
+    /// <returns>The other claims, and when the next of those objects has waited long enough.</returns>
+    private (ImmutableArray<AddressClaim> Due, TimeSpan? Next) WithoutRestoring(ImmutableArray<AddressClaim> claims)
+    {
+        var restoring = claims.Where(claim => claim is { IsRestored: true, StatusAddresses.IsEmpty: true })
+            .ToImmutableSortedDictionary(claim => claim.Ref.Uid, claim => claim.Owner, StringComparer.Ordinal);
+        var (expired, next) = _restores.Update(restoring, s_restoreGrace);
+        return (claims.RemoveAll(claim => restoring.ContainsKey(claim.Ref.Uid) && !expired.ContainsKey(claim.Ref.Uid)), next);
     }
 
     private async Task<TimeSpan?> SetPoolsAsync(ImmutableArray<PoolVerdict> verdicts, CancellationToken cancellationToken)

@@ -53,8 +53,28 @@ internal sealed class ClaimVerdict(AddressClaim claim, ClusterAddresses.State st
         var isUnclaimed = state.Pools.IsEmpty && _allocated.IsEmpty && !claim.HasFabricClass;
         var requested = claim.RequestedPool is { } pool ? $"; its annotation address-pool requests the pool {pool}" : "";
         var pendingReason = claim.Fault ?? (isUnclaimed || refusals.Count == 0 ? null : string.Join("; ", refusals.Distinct()) + requested);
-        return new AddressClaimStatus(
-            claim, _allocated, isUnclaimed ? null : [.. claim.Families.SelectMany(isV6 => _allocated.Where(a => a.IsV6 == isV6))], pendingReason);
+        if (isUnclaimed || AwaitsPool)
+            return new AddressClaimStatus(claim, _allocated, null, pendingReason);
+        var losses = string.Join("; ", claim.StatusAddresses.Where(IsLost).Select(DescribeLoss));
+        return new AddressClaimStatus(claim, _allocated, [.. claim.Families.SelectMany(isV6 => _allocated.Where(a => a.IsV6 == isV6))], pendingReason)
+        {
+            LossReason = losses.Length > 0 ? losses : null,
+        };
+    }
+
+    /// <summary>Whether it was restored with its status before any pool for it. The status is the only record of its addresses then.</summary>
+    private bool AwaitsPool => _allocated.IsEmpty && !claim.Pools.Any(state.Pools.ContainsKey) && !claim.StatusAddresses.Any(state.Allocations.ContainsKey);
+
+    private bool IsLost(IpAddress published) =>
+        !BelongsToClaim(published) && claim.Families.Contains(published.IsV6) && FirstOfFamily(claim.RequestedAddresses, published.IsV6) is null;
+
+    private string DescribeLoss(IpAddress published)
+    {
+        var cause = state.Allocations.TryGetValue(published, out var others) ? $"is in use by {string.Join(", ", others.Select(other => other.Owner))}"
+            : IsInMatchingPool(published) ? "is not available to it"
+            : "is in no matching address pool";
+        var replacement = FirstOfFamily(_allocated, published.IsV6) is { } address ? $", so it has {address} now" : "";
+        return $"its previous address {published} {cause}{replacement}";
     }
 
     private static IpAddress? FirstOfFamily(ImmutableArray<IpAddress> addresses, bool isV6) =>

@@ -57,6 +57,9 @@ public record AddressClaim(ObjectRef Ref, ImmutableArray<bool> Families, Immutab
     /// <summary>Whether its status has a hostname, which Fabric never writes.</summary>
     public bool HasStatusHostname { get; init; }
 
+    /// <summary>Whether a backup tool has created it, which may be about to write its former status.</summary>
+    public bool IsRestored { get; init; }
+
     /// <summary>The specific addresses that it requests, at most one of each family; empty for any address.</summary>
     public ImmutableArray<IpAddress> RequestedAddresses { get; init; } = [];
 
@@ -87,6 +90,9 @@ public record AddressClaim(ObjectRef Ref, ImmutableArray<bool> Families, Immutab
     public bool IsService => Ref.Kind == ServiceObject.Resource.Kind;
 
     public AddressOwner Owner => new(Ref.Kind, Ref.Namespace, Ref.Name, Ref.Uid);
+
+    /// <summary>Velero gives every object that it restores this label.</summary>
+    public static bool HasRestoreLabel(ObjectMeta metadata) => metadata.Labels?.ContainsKey("velero.io/restore-name") == true;
 }
 
 /// <summary>The nodes that have endpoints of each family, in the order of their names.</summary>
@@ -114,4 +120,8 @@ public sealed record PoolReport(long Generation, int Used, long Free, bool IsRea
 /// <param name="Allocated">All addresses that the claim has.</param>
 /// <param name="Addresses">The addresses that the Service's status should list; null leaves it unchanged.</param>
 /// <param name="PendingReason">Why it lacks an address, or did not get the requested one; null if it has all.</param>
-public sealed record AddressClaimStatus(AddressClaim Claim, ImmutableArray<IpAddress> Allocated, ImmutableArray<IpAddress>? Addresses, string? PendingReason);
+public sealed record AddressClaimStatus(AddressClaim Claim, ImmutableArray<IpAddress> Allocated, ImmutableArray<IpAddress>? Addresses, string? PendingReason)
+{
+    /// <summary>Why it does not keep an address of its status, although it requests no other; null if it keeps all.</summary>
+    public string? LossReason { get; init; }
+}

@@ -6,7 +6,7 @@ namespace Fabric.VirtualIps.Agent;
 /// <summary>Plans the writes that give AddressPools, and the objects that claim addresses, their desired status.</summary>
 internal sealed class AddressStatusPublisher(ObjectWriter writer, NodeName node, TimeProvider time)
 {
-    public const string PendingEventReason = "FabricAddressPending";
+    public const string PendingEventReason = "FabricAddressPending", ChangedEventReason = "FabricAddressChanged";
 
     /// <summary>The delay before a pending address is reported. Another load balancer may still serve a Service without a load balancer class.</summary>
     private static readonly TimeSpan s_pendingGrace = TimeSpan.FromSeconds(5);
@@ -26,13 +26,14 @@ internal sealed class AddressStatusPublisher(ObjectWriter writer, NodeName node,
             if (statuses.Claims.GetValueOrDefault(claim.Ref.Uid) is not { } desired)
                 continue;
             var (kind, key) = (claim.Ref.Kind, new ObjectKey(claim.Ref.Namespace is "" ? null : claim.Ref.Namespace, claim.Ref.Name));
+            var involved = new InvolvedObject(apiVersion, kind, key.Name, key.Namespace, claim.Ref.Uid);
+            // Before the status, because nothing records the previous address afterwards.
+            if (desired.LossReason is { } loss)
+                writer.Set(ObjectWrite.Warning(node, involved, ChangedEventReason, loss, time));
             if (statusFor(desired, statuses) is { } status)
                 writer.Set(new ObjectWrite(kind, key, claim.Ref.ResourceVersion, status, (api, token) => patchAsync(api, StatusPatch.Patch(status), token)));
             if (desired.PendingReason is { } text)
-            {
-                var involved = new InvolvedObject(apiVersion, kind, key.Name, key.Namespace, claim.Ref.Uid);
                 writer.Set(ObjectWrite.Warning(node, involved, PendingEventReason, text, time) with { Delay = s_pendingGrace });
-            }
         }
         writer.Prune();
     }

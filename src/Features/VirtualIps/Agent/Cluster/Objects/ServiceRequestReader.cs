@@ -28,6 +28,7 @@ internal static class ServiceRequestReader
             [.. addresses.OfType<IpAddress>()], [])
         {
             HasFabricClass = wantsAddress && spec!.LoadBalancerClass == Class,
+            IsRestored = AddressClaim.HasRestoreLabel(meta),
             HasStatusHostname = addresses.Contains(null),
             IsLocal = wantsAddress && spec!.ExternalTrafficPolicy == "Local",
             Ports = wantsAddress ? Ports(spec!) : [],
