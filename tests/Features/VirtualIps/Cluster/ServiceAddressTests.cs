@@ -33,17 +33,39 @@ public sealed class ServiceAddressTests
     });
 
     [Fact]
-    public void Before_there_is_a_pool_nothing_is_written_and_nobody_told() => Play(async (world, api) =>
+    public void Before_there_is_a_pool_a_Service_gets_only_an_Event() => Play(async (world, api) =>
     {
         api.Service("web");
         await Task.Delay(While, world.Time);
-        Assert.Empty(api.Writes);
+        Assert.Equal(
+            ["FabricAddressPending web: no load balancer has given it an address, and no AddressPool is in effect: create one if Fabric is to serve it"],
+            api.Events());
+        Assert.Single(api.Writes);
         Assert.Empty(await world.EventsAsync(ClusterAddresses.Id("test")));
         api.InstallPools();
         api.Pool("public", "192.0.2.7");
         await world.Until(() => api.Shown("web") == "192.0.2.7");
         Assert.Empty(world.Troubles);
     }, hasPools: false);
+
+    [Theory]
+    [InlineData(", finalizers: [service.kubernetes.io/load-balancer-cleanup]", null)]
+    [InlineData("", "slow")]
+    [InlineData("", "other")]
+    public void Without_a_pool_a_Service_gets_no_Event_where_another_load_balancer_is_at_work(string metadata, string? served) => Play(async (world, api) =>
+    {
+        api.Service("slow", metadata: metadata);
+        await Task.Delay(TimeSpan.FromSeconds(20), world.Time);
+        if (served is not null)
+        {
+            api.Service(served);
+            api.Show(served, """[{"ip": "203.0.113.5"}]""");
+        }
+
+        await Task.Delay(While, world.Time);
+
+        Assert.Empty(api.Writes);
+    });
 
     [Fact]
     public void What_another_load_balancer_serves_is_left_alone() => Play(async (world, api) =>

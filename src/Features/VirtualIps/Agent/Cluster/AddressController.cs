@@ -84,13 +84,14 @@ public sealed class AddressController(LeaderTerm term, IAddressObjects? source, 
         var (refusals, retry) = await AllocateClaimsAsync(due, cancellationToken);
         retry = MinDelay(retry, nextDue);
         var allocations = AllocationsByUid();
+        var othersAreServed = objects.Claims.Any(claim => !claim.Families.IsEmpty && Evaluate(claim, allocations).HasOtherLoadBalancer);
         var statuses = objects.Claims.Where(s => refusals.Contains(s.Ref.Uid)).ToImmutableSortedDictionary(s => s.Ref.Uid, StatusOf, StringComparer.Ordinal);
         // If this pass has changed the state, the next one evaluates the claims once more.
         _settled = retry is null ? (objects, before, refused, statuses) : null;
         return (statuses, retry);
 
         AddressClaimStatus StatusOf(AddressClaim s) => Evaluate(s, allocations).DesiredStatus(
-            [.. refusals[s.Ref.Uid].OfType<string>(), .. refused.TryGetValue(s.Ref.Uid, out var reason) ? [reason] : Array.Empty<string>()]);
+            [.. refusals[s.Ref.Uid].OfType<string>(), .. refused.TryGetValue(s.Ref.Uid, out var reason) ? [reason] : Array.Empty<string>()], othersAreServed);
     }
 
     /// <summary>Leaves out the restored objects that may yet get their former status. A new address for one could be the former address of the next.</summary>

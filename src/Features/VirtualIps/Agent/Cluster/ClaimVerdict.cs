@@ -10,6 +10,8 @@ namespace Fabric.VirtualIps.Agent;
 /// </remarks>
 internal sealed class ClaimVerdict(AddressClaim claim, ClusterAddresses.State state, IEnumerable<IpAddress> allocated)
 {
+    private const string NoPoolReason = "no load balancer has given it an address, and no AddressPool is in effect: create one if Fabric is to serve it";
+
     private readonly ImmutableArray<IpAddress> _allocated = [.. allocated];
 
     public bool HasOtherLoadBalancer =>
@@ -42,7 +44,8 @@ internal sealed class ClaimVerdict(AddressClaim claim, ClusterAddresses.State st
             claim.Owner, isV6, pools, FirstOfFamily(claim.RequestedAddresses, isV6), published, claim.Sharing) { IsLocal = claim.IsLocal };
 
     /// <param name="refusals">Why the Service got no address, or not the one that it asks for.</param>
-    public AddressClaimStatus DesiredStatus(IReadOnlyCollection<string> refusals)
+    /// <param name="othersAreServed">Whether another load balancer serves any Service that Fabric could serve.</param>
+    public AddressClaimStatus DesiredStatus(IReadOnlyCollection<string> refusals, bool othersAreServed)
     {
         if (HasOtherLoadBalancer)
             return new AddressClaimStatus(claim, _allocated, null, null);
@@ -50,10 +53,14 @@ internal sealed class ClaimVerdict(AddressClaim claim, ClusterAddresses.State st
             return new AddressClaimStatus(
                 claim, _allocated, claim.StatusAddresses.Any(_allocated.Contains) ? [.. claim.StatusAddresses.Except(_allocated)] : null, null);
         // If no pool exists, another load balancer may still serve the Service.
-        var isUnclaimed = state.Pools.IsEmpty && _allocated.IsEmpty && !claim.HasFabricClass;
+        if (state.Pools.IsEmpty && _allocated.IsEmpty && !claim.HasFabricClass)
+        {
+            var noPoolReason = othersAreServed || claim.HasCloudFinalizer ? null : NoPoolReason;
+            return new AddressClaimStatus(claim, _allocated, null, claim.Fault ?? noPoolReason) { IsUnclaimed = claim.Fault is null };
+        }
         var requested = claim.RequestedPool is { } pool ? $"; its annotation address-pool requests the pool {pool}" : "";
-        var pendingReason = claim.Fault ?? (isUnclaimed || refusals.Count == 0 ? null : string.Join("; ", refusals.Distinct()) + requested);
-        if (isUnclaimed || AwaitsPool)
+        var pendingReason = claim.Fault ?? (refusals.Count == 0 ? null : string.Join("; ", refusals.Distinct()) + requested);
+        if (AwaitsPool)
             return new AddressClaimStatus(claim, _allocated, null, pendingReason);
         var losses = string.Join("; ", claim.StatusAddresses.Where(IsLost).Select(DescribeLoss));
         return new AddressClaimStatus(claim, _allocated, [.. claim.Families.SelectMany(isV6 => _allocated.Where(a => a.IsV6 == isV6))], pendingReason)

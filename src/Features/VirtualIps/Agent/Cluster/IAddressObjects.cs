@@ -57,6 +57,9 @@ public record AddressClaim(ObjectRef Ref, ImmutableArray<bool> Families, Immutab
     /// <summary>Whether its status has a hostname, which Fabric never writes.</summary>
     public bool HasStatusHostname { get; init; }
 
+    /// <summary>Whether a cloud's controller has begun to create a load balancer for it, which may take minutes.</summary>
+    public bool HasCloudFinalizer { get; init; }
+
     /// <summary>Whether a backup tool has created it, which may be about to write its former status.</summary>
     public bool IsRestored { get; init; }
 
@@ -124,4 +127,7 @@ public sealed record AddressClaimStatus(AddressClaim Claim, ImmutableArray<IpAdd
 {
     /// <summary>Why it does not keep an address of its status, although it requests no other; null if it keeps all.</summary>
     public string? LossReason { get; init; }
+
+    /// <summary>Whether it is pending only because Fabric has no pool, so that it may be meant for another load balancer.</summary>
+    public bool IsUnclaimed { get; init; }
 }

@@ -11,6 +11,9 @@ internal sealed class AddressStatusPublisher(ObjectWriter writer, NodeName node,
     /// <summary>The delay before a pending address is reported. Another load balancer may still serve a Service without a load balancer class.</summary>
     private static readonly TimeSpan s_pendingGrace = TimeSpan.FromSeconds(5);
 
+    /// <summary>The same in a cluster without pools, where another load balancer is more likely.</summary>
+    private static readonly TimeSpan s_unclaimedGrace = TimeSpan.FromSeconds(30);
+
     public void Publish(IEnumerable<AddressPoolObject> pools, IEnumerable<ClaimObject> claims, AddressStatuses statuses)
     {
         foreach (var pool in pools)
@@ -32,8 +35,9 @@ internal sealed class AddressStatusPublisher(ObjectWriter writer, NodeName node,
                 writer.Set(ObjectWrite.Warning(node, involved, ChangedEventReason, loss, time));
             if (statusFor(desired, statuses) is { } status)
                 writer.Set(new ObjectWrite(kind, key, claim.Ref.ResourceVersion, status, (api, token) => patchAsync(api, StatusPatch.Patch(status), token)));
+            var grace = desired.IsUnclaimed ? s_unclaimedGrace : s_pendingGrace;
             if (desired.PendingReason is { } text)
-                writer.Set(ObjectWrite.Warning(node, involved, PendingEventReason, text, time) with { Delay = s_pendingGrace });
+                writer.Set(ObjectWrite.Warning(node, involved, PendingEventReason, text, time) with { Delay = grace });
         }
         writer.Prune();
     }

@@ -11,7 +11,7 @@ internal static class ServiceRequestReader
     /// <summary>The <c>loadBalancerClass</c> that means Fabric.</summary>
     public const string Class = "fabric.cni.dev/load-balancer";
 
-    private const string LoadBalancerType = "LoadBalancer";
+    private const string LoadBalancerType = "LoadBalancer", CloudFinalizer = "service.kubernetes.io/load-balancer-cleanup";
 
     /// <returns>Null if the Service neither requests an address nor has one in its status. The claim's pools are left empty.</returns>
     public static AddressClaim? Read(ServiceObject service)
@@ -28,6 +28,7 @@ internal static class ServiceRequestReader
             [.. addresses.OfType<IpAddress>()], [])
         {
             HasFabricClass = wantsAddress && spec!.LoadBalancerClass == Class,
+            HasCloudFinalizer = meta.Finalizers?.Contains(CloudFinalizer) == true,
             IsRestored = AddressClaim.HasRestoreLabel(meta),
             HasStatusHostname = addresses.Contains(null),
             IsLocal = wantsAddress && spec!.ExternalTrafficPolicy == "Local",
