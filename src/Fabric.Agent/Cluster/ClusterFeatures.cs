@@ -5,8 +5,9 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Fabric.Agent.Cluster;
 
-/// <summary>The stream followers and singleton controllers that features have added, in registration order.</summary>
-public sealed record ClusterFeatures(IEnumerable<StreamFollower> Followers, IEnumerable<SingletonControllerFactory> Controllers);
+/// <summary>The stream followers, singleton controllers and address ranges that features have added, in registration order.</summary>
+public sealed record ClusterFeatures(
+    IEnumerable<StreamFollower> Followers, IEnumerable<SingletonControllerFactory> Controllers, IEnumerable<RangeOwnerFactory> RangeOwners);
 
 public static class ClusterFeatureRegistration
 {

@@ -70,6 +70,7 @@ public sealed class ClusterLink(
     public ClusterOperations Operations => new(
         node, () => _store is { } store && _participant?.Entities is { } entities ? (store, entities) : null, () => StoreFault)
     {
+        RangeOwners = features.RangeOwners,
         UsedRanges = () =>
         [
             .. (local.Projection.State.Bridge.Configured?.RoutedCidrs ?? []).Select(cidr => UsedRange.Of(cidr, "a pool of pod addresses")),

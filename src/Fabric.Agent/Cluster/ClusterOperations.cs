@@ -18,6 +18,9 @@ public sealed partial class ClusterOperations(
     /// <summary>The ranges that a new cluster CIDR must not overlap.</summary>
     public Func<IEnumerable<UsedRange>> UsedRanges { get; init; } = () => [];
 
+    /// <summary>Further such ranges, which are read from the store.</summary>
+    public IEnumerable<RangeOwnerFactory> RangeOwners { get; init; } = [];
+
     private string ByOperator => $"by the operator, on node {node.Options.NodeName}";
 
     public async Task<OperationOutcome> DrainAsync(NodeName name, bool isDrained, CancellationToken cancellationToken)
@@ -80,7 +83,14 @@ public sealed partial class ClusterOperations(
     {
         if (getCluster() is not { } cluster)
             return NotJoined();
-        if (UsedRanges().FirstOrDefault(other => other.Range.Overlaps(range.Cidr)) is { } used)
+        var usedRanges = UsedRanges().ToList();
+        foreach (var owner in RangeOwners.Select(create => create(cluster.Entities)))
+        {
+            if (await owner.Entity.RefreshAsync(cancellationToken) is not AskResult.Replied and var failure)
+                return ToFailure(failure);
+            usedRanges.AddRange(owner.Ranges);
+        }
+        if (usedRanges.Find(other => other.Range.Overlaps(range.Cidr)) is { } used)
             return new OperationOutcome.Refused(RejectionCode.ClusterCidrInvalid, $"{range.Cidr} overlaps {used}: choose another range");
         var result = await RefreshMembersAsync(cluster.Entities, cancellationToken)
             ?? await cluster.Entities.PodCidr.AskAsync(new PodCidr.Command.Add(range), cancellationToken);

@@ -23,6 +23,9 @@ public interface IRangeOwner
     IEnumerable<UsedRange> Ranges { get; }
 }
 
+/// <summary>Gives a feature's ranges to an operator's command, which may run on any node.</summary>
+public delegate IRangeOwner RangeOwnerFactory(ClusterEntities entities);
+
 /// <summary>The addresses that a new range must not overlap.</summary>
 public static class UsedRanges
 {

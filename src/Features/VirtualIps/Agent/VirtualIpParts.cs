@@ -31,6 +31,7 @@ internal static class VirtualIpParts
             var remoting = s.GetService<AgentRemoting>();
             return new OtherAgents(() => remoting?.IsCutOff == true, new RemoteAssignments(remoting, s.GetRequiredService<NodeProjection>()).QueryAsync);
         })
+        .AddSingleton<RangeOwnerFactory>(entities => new VirtualIpRanges(entities))
         .AddSingleton<ClusterAssignments>()
         .AddSingleton<IAddressAssignments>(s => s.GetRequiredService<ClusterAssignments>())
         .AddSingleton(s =>

@@ -90,6 +90,24 @@ public sealed class DependencyTests
     });
 
     [Fact]
+    public void A_cluster_CIDR_over_an_AddressPool_or_an_address_that_outlives_it_is_refused() => Play(world =>
+    {
+        world.Kubernetes.PutPool();
+        world.Kubernetes.PutServices();
+        world.AwaitStatus("addresspools", "public", "Exhausted");
+        MustRefuse("192.0.2.0/26 overlaps 192.0.2.1-192.0.2.4, a range of AddressPool public");
+
+        world.Delete("addresspools", "public");
+        world.Pass(30);
+
+        MustRefuse("192.0.2.0/26 overlaps 192.0.2.1, the address of Service default/");
+
+        void MustRefuse(string reason) => Assert.All(world.Cluster.Machines.Select(machine => machine.Agent), agent => world.Finish(() => agent.Process.Run(
+            async () => Assert.Contains(reason, $"{await agent.Cluster!.Operations.AddCidrAsync(new ClusterCidr(Cidr.Parse("192.0.2.0/26"), 28), default)}",
+                StringComparison.Ordinal))));
+    });
+
+    [Fact]
     public void A_virtual_network_survives_the_deletion_of_its_CRD() => Seeds.Run(nameof(A_virtual_network_survives_the_deletion_of_its_CRD), 3, run =>
     {
         var (world, blue) = (new PoolWorld(run), new NetworkName("blue"));

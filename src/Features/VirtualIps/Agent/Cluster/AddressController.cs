@@ -27,8 +27,7 @@ public sealed class AddressController(LeaderTerm term, IAddressObjects? source, 
 
     public ClusterEntity Entity => _addresses;
 
-    public IEnumerable<UsedRange> Ranges =>
-        _addresses.State.Pools.SelectMany(pool => pool.Value, (pool, range) => new UsedRange(range, $"{range}", $"a range of AddressPool {pool.Key}"));
+    public IEnumerable<UsedRange> Ranges => new VirtualIpRanges(term.Entities).Ranges;
 
     public Task WatchAsync(CancellationToken cancellationToken) => source is null
         ? NoThrow.Delay(Timeout.InfiniteTimeSpan, term.Time, cancellationToken)
