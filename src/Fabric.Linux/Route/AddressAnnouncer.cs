@@ -32,7 +32,7 @@ public sealed class AddressAnnouncer : IDisposable
             Send(link, Announcement.ArpReply(address, link.Mac), address);
     }
 
-    private unsafe void Send(Link link, byte[] frame, IPAddress address)
+    internal unsafe void Send(Link link, byte[] frame, IPAddress address)
     {
         var etherType = address.AddressFamily == AddressFamily.InterNetwork
             ? Announcement.ArpEtherType

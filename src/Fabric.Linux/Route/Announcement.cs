@@ -5,10 +5,11 @@ using System.Net.Sockets;
 
 namespace Fabric.Linux.Route;
 
-/// <summary>Builds gratuitous ARP and unsolicited neighbor advertisement frames.</summary>
+/// <summary>Builds the ARP and NDP frames that announce an address, or probe for it.</summary>
 internal static class Announcement
 {
     public const ushort ArpEtherType = 0x0806, Inet6EtherType = 0x86dd;
+    public const byte Icmp6Protocol = 58, NeighborSolicitation = 135, NeighborAdvertisement = 136;
 
     /// <summary>An ARP announcement (RFC 5227, section 3) or an unsolicited neighbour advertisement (RFC 4861, 7.2.6).
     /// </summary>
@@ -21,6 +22,16 @@ internal static class Announcement
         var frame = Arp(address, mac);
         frame[21] = 2; // reply
         mac.GetAddressBytes().CopyTo(frame, 32);
+        return frame;
+    }
+
+    /// <summary>An ARP probe (RFC 5227, 2.1.1), or the neighbor solicitation of duplicate address detection (RFC 4862, 5.4.2).</summary>
+    public static byte[] Probe(IPAddress address, PhysicalAddress mac)
+    {
+        if (address.AddressFamily != AddressFamily.InterNetwork)
+            return Solicitation(address, mac);
+        var frame = Arp(address, mac);
+        frame.AsSpan(28, 4).Clear(); // no sender address
         return frame;
     }
 
@@ -39,32 +50,49 @@ internal static class Announcement
 
     private static byte[] Advertisement(IPAddress address, PhysicalAddress mac)
     {
-        var frame = new byte[86];
-        ReadOnlySpan<byte> allNodes = [0x33, 0x33, 0, 0, 0, 1];
-        allNodes.CopyTo(frame);
+        var icmp = new byte[32];
+        icmp[0] = NeighborAdvertisement;
+        icmp[4] = 0x20; // override
+        address.TryWriteBytes(icmp.AsSpan(8), out _);
+        icmp[24] = 2; // target link-layer address
+        icmp[25] = 1; // in units of 8 bytes
+        mac.GetAddressBytes().CopyTo(icmp, 26);
+        return Multicast(mac, address, IPAddress.Parse("ff02::1").GetAddressBytes(), icmp);
+    }
+
+    private static byte[] Solicitation(IPAddress address, PhysicalAddress mac)
+    {
+        var icmp = new byte[24];
+        icmp[0] = NeighborSolicitation;
+        address.TryWriteBytes(icmp.AsSpan(8), out _);
+        // The solicited-node group ends with the address's last three bytes (RFC 4291, 2.7.1).
+        var group = IPAddress.Parse("ff02::1:ff00:0").GetAddressBytes();
+        icmp.AsSpan(21).CopyTo(group.AsSpan(13));
+        return Multicast(mac, IPAddress.IPv6Any, group, icmp);
+    }
+
+    private static byte[] Multicast(PhysicalAddress mac, IPAddress source, byte[] group, byte[] icmp)
+    {
+        var frame = new byte[54 + icmp.Length];
+        frame[0] = frame[1] = 0x33; // and the group's last four bytes (RFC 2464, section 7)
+        group.AsSpan(12).CopyTo(frame.AsSpan(2));
         WriteEthernet(frame, mac, Inet6EtherType);
         var ip = frame.AsSpan(14);
         ip[0] = 0x60;
-        ip[5] = 32; // payload length
-        ip[6] = 58; // ICMPv6
+        ip[5] = (byte)icmp.Length;
+        ip[6] = Icmp6Protocol;
         ip[7] = 255; // hop limit; receivers reject any other
-        address.TryWriteBytes(ip[8..], out _);
-        IPAddress.Parse("ff02::1").TryWriteBytes(ip[24..], out _);
-        var icmp = ip[40..];
-        icmp[0] = 136;
-        icmp[4] = 0x20; // override
-        address.TryWriteBytes(icmp[8..], out _);
-        icmp[24] = 2; // target link-layer address
-        icmp[25] = 1; // in units of 8 bytes
-        mac.GetAddressBytes().CopyTo(icmp[26..]);
-        BinaryPrimitives.WriteUInt16BigEndian(icmp[2..], Checksum(ip[8..40], icmp[..32]));
+        source.TryWriteBytes(ip[8..], out _);
+        group.CopyTo(ip[24..]);
+        icmp.CopyTo(ip[40..]);
+        BinaryPrimitives.WriteUInt16BigEndian(ip[42..], Checksum(ip[8..40], icmp));
         return frame;
     }
 
     /// <summary>The ICMPv6 checksum over the pseudo header (RFC 8200, section 8.1).</summary>
     private static ushort Checksum(ReadOnlySpan<byte> addresses, ReadOnlySpan<byte> payload)
     {
-        var sum = (uint)payload.Length + 58;
+        var sum = (uint)payload.Length + Icmp6Protocol;
         for (var i = 0; i < addresses.Length; i += 2)
             sum += BinaryPrimitives.ReadUInt16BigEndian(addresses[i..]);
         for (var i = 0; i < payload.Length; i += 2)

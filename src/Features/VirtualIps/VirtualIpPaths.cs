@@ -7,4 +7,7 @@ public static class VirtualIpPaths
 
     /// <summary>For other agents: takes <c>after</c>, the last event of the stream <c>address-places/CLUSTER</c> that the caller knows.</summary>
     public const string AddressAssignments = "/v1/address-places";
+
+    /// <summary>For the leader: takes <c>interface</c> and <c>addresses</c>, and answers with those that other machines of that link have.</summary>
+    public const string AddressProbe = "/v1/address-probe";
 }

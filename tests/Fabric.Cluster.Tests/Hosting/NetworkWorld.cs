@@ -32,6 +32,9 @@ internal sealed class NetworkWorld(SimulatedTime time, Func<NetworkWorld, INetwo
     /// <inheritdoc cref="VirtualIpOptions.IgnoresExcludeLabel"/>
     public bool IgnoresExcludeLabel { get; init; }
 
+    /// <summary>Null: no address is probed.</summary>
+    public ILanProber? Prober { get; init; }
+
     /// <summary>As each node sees the store.</summary>
     public List<UnsureStore> Stores { get; } = [];
 
@@ -53,6 +56,7 @@ internal sealed class NetworkWorld(SimulatedTime time, Func<NetworkWorld, INetwo
         var node = new TestNode(Stores[^1], time, number, Settings)
         {
             IgnoresExcludeLabel = IgnoresExcludeLabel,
+            Prober = Prober,
             Objects = NodeObjects,
             Networks = follow is null ? Objects.Follow : () => follow(this),
             Addresses = FollowAddresses is null ? null : term => FollowAddresses(this, term),

@@ -49,6 +49,8 @@ internal sealed class TestNode(IClusterStore store, TimeProvider time, int numbe
 
     public bool IgnoresExcludeLabel { get; init; }
 
+    public ILanProber? Prober { get; init; }
+
     public SingletonControllerFactory[] ExtraControllers { get; init; } = [];
 
     /// <summary>Null: nobody chooses who runs the singletons.</summary>
@@ -74,7 +76,9 @@ internal sealed class TestNode(IClusterStore store, TimeProvider time, int numbe
         var self = new SingletonLeaseRecord(Name, record.Uid, record.Incarnation);
         SingletonControllerFactory[] controllers =
         [
-            term => new VirtualNetworkController(term, Networks?.Invoke()), term => new AddressController(term, Addresses?.Invoke(term), IgnoresExcludeLabel),
+            term => new VirtualNetworkController(term, Networks?.Invoke()),
+            term => new AddressController(
+                term, Addresses?.Invoke(term), IgnoresExcludeLabel, Prober is null ? null : new LanSurvey(term, Prober, new CallbackLogger(Reports.Add))),
             .. ExtraControllers,
         ];
         _host = new SingletonHost(store, settings, self, () => Actors, time, new CallbackLogger(Reports.Add), controllers,

@@ -25,11 +25,13 @@ internal static class VirtualIpParts
                 s.GetServices<Func<LeaderTerm, IAddressClaimSource>>().Select(create => create(term)),
                 s.GetRequiredService<NodeOptions>().NodeName, s.GetRequiredService<WorkQueues>(), s.GetLogger<KubernetesAddressObjects>()))
         .AddSingletonController((s, term) => new AddressController(term, s.GetRequiredService<Func<LeaderTerm, IAddressObjects?>>()(term),
-            s.GetRequiredService<NodeOptions>().VirtualIps.IgnoresExcludeLabel))
+            s.GetRequiredService<NodeOptions>().VirtualIps.IgnoresExcludeLabel,
+            s.GetService<ILanProber>() is { } prober ? new LanSurvey(term, prober, s.GetLogger<LanSurvey>()) : null))
+        .AddSingleton(s => new RemoteAgents(s.GetService<AgentRemoting>(), s.GetRequiredService<NodeProjection>()))
         .AddSingleton(s =>
         {
             var remoting = s.GetService<AgentRemoting>();
-            return new OtherAgents(() => remoting?.IsCutOff == true, new RemoteAssignments(remoting, s.GetRequiredService<NodeProjection>()).QueryAsync);
+            return new OtherAgents(() => remoting?.IsCutOff == true, new RemoteAssignments(s.GetRequiredService<RemoteAgents>()).QueryAsync);
         })
         .AddSingleton<RangeOwnerFactory>(entities => new VirtualIpRanges(entities))
         .AddSingleton<ClusterAssignments>()
@@ -60,6 +62,12 @@ internal static class VirtualIpParts
             onNetworkChange(s, publisher.Wake);
             return publisher;
         });
+
+    /// <summary>Probes the host's links for this node's leader term, and for other leaders.</summary>
+    public static IServiceCollection AddLanProbes(this IServiceCollection services) => services
+        .AddSingleton(s => new LinkProbe(NetworkNamespace.Own, s.GetRequiredService<TimeProvider>()))
+        .AddSingleton<ILanProber>(s => s.Create<LanProber>(s.GetRequiredService<NodeOptions>().NodeName))
+        .AddSingleton<IAdminRoutes, ProbeRoutes>();
 
     public static IServiceCollection AddAddressEvents(this IServiceCollection services) => services.AddLeaderTask((s, token) =>
     {

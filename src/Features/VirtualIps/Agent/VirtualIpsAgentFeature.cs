@@ -29,6 +29,7 @@ public sealed class VirtualIpsAgentFeature : AgentFeature
 
     public override void AddHostServices(IServiceCollection services, NodeOptions options) => services
         .AddSingleton<IVirtualIpDriver>(VirtualIpParts.OpenDriver)
+        .AddLanProbes()
         .AddInterfacePublisher((s, changed) => s.GetRequiredService<HostNetworkWatch>().Changed += changed);
 
     public override HostCleanup CleanupOf(RawOptions options) => new()

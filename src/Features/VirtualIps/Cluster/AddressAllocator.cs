@@ -28,6 +28,8 @@ internal static class AddressAllocator
             return new Decision.Rejected(refusal);
         if ((wanted ?? Choose(state, request)) is not { } chosen)
             return Decision.Reject(RejectionCode.PoolExhausted, DescribeExhaustion(state, request));
+        if (NeedsProbe(state, request, chosen))
+            return Decision.AcceptAndReply(new Reply.ProbeNeeded(chosen));
         var allocated = new ClusterAddressEvent.VirtualIpAllocated(chosen, PoolOf(state, request, chosen)!, request.Owner, at, request.Sharing);
         return current is var (old, former)
             ? Decision.AcceptAndReply(new Reply.IpAllocated(chosen),
@@ -45,12 +47,16 @@ internal static class AddressAllocator
         return !isOutdated && IsAvailable(state, published, request) ? published : null;
     }
 
+    /// <remarks>A node may still answer for an address that was released, and a former load balancer for the one in the status.</remarks>
+    private static bool NeedsProbe(State state, Command.AllocateIp request, IpAddress address) =>
+        address != request.Preferred && !state.Index.Taken.Contains(address) && request.Lan.NeedsProbe(address);
+
     private static Rejection? CheckRequested(State state, Command.AllocateIp request, IpAddress requested)
     {
         if (PoolOf(state, request, requested) is null)
             return new Rejection(RejectionCode.AddressOutOfRange, $"{requested} is in no matching address pool ({DescribePools(state, request)})");
-        if (StatusOwnerOf(state, request, requested) is { } statusOwner)
-            return new Rejection(RejectionCode.AddressInUse, $"{requested} is in use by {statusOwner}");
+        if (ForeignOwnerOf(state, request, requested) is { } foreignOwner)
+            return new Rejection(RejectionCode.AddressInUse, $"{requested} is in use by {foreignOwner}");
         if (IsAvailable(state, requested, request))
             return null;
         var inUse = $"{requested} is in use by {OtherOwnerNames(state, requested, request.Owner.Uid)}";
@@ -72,29 +78,19 @@ internal static class AddressAllocator
         // An object that is deleted and recreated gets its address back.
         if (Find(state.Index.QuarantinedFor(request.Owner)) is { } former)
             return former;
-        foreach (var range in RangesFor(state, request))
-        {
-            if (LowestFree(state, request, range) is { } free)
-                return free;
-        }
+        if (Find(RangesFor(state, request).SelectMany(state.FreeAddresses)) is { } free)
+            return free;
         return state.Index.Count(RangesFor(state, request)).Quarantined == 0 ? null : Find(state.Index.ByAge.Select(r => r.Address));
 
         IpAddress? Find(IEnumerable<IpAddress> addresses) => addresses
-            .Where(a => a.IsV6 == request.IsV6 && PoolOf(state, request, a) is not null && StatusOwnerOf(state, request, a) is null)
+            .Where(a => a.IsV6 == request.IsV6 && PoolOf(state, request, a) is not null && ForeignOwnerOf(state, request, a) is null)
             .Select(a => (IpAddress?)a).FirstOrDefault();
     }
 
-    private static IpAddress? LowestFree(State state, Command.AllocateIp request, AddressRange range)
-    {
-        var free = state.Index.LowestFree(range);
-        while (free is { } address && StatusOwnerOf(state, request, address) is not null)
-            free = address == range.Last ? null : state.Index.LowestFree(new AddressRange(address.Plus(1), range.Last));
-        return free;
-    }
-
-    /// <summary>The other object whose status has an address that Fabric has not assigned; null if there is none.</summary>
-    private static AddressOwner? StatusOwnerOf(State state, Command.AllocateIp request, IpAddress address) =>
-        address == request.Preferred || state.Allocations.ContainsKey(address) ? null : request.Published.GetValueOrDefault(address);
+    /// <summary>Describes the other object or machine that has an address which Fabric has not assigned; null if there is none.</summary>
+    private static string? ForeignOwnerOf(State state, Command.AllocateIp request, IpAddress address) =>
+        address == request.Preferred || state.Allocations.ContainsKey(address) ? null
+        : request.Published.GetValueOrDefault(address)?.ToString() ?? request.Lan.Probed.GetValueOrDefault(address);
 
     /// <summary>
     /// Whether an owner must release an address that it shares with an owner that may need it on another node. The owner with externalTrafficPolicy Local
@@ -124,12 +120,14 @@ internal static class AddressAllocator
     private static string DescribeExhaustion(State state, Command.AllocateIp request)
     {
         var ranges = RangesFor(state, request).ToImmutableArray();
+        var taken = request.Lan.TakenIn(ranges);
+        var used = state.Count(ranges).Used + taken.Count;
         return !request.Pools.Any(state.Pools.ContainsKey)
             ? $"no address pool matches it ({(state.Pools.IsEmpty ? "there is none" : $"there are {string.Join(", ", state.Pools.Keys)}")})"
             : ranges.IsEmpty
             ? $"no matching address pool has {(request.IsV6 ? "IPv6" : "IPv4")} addresses ({DescribePools(state, request)})"
             : string.Create(CultureInfo.InvariantCulture,
-                $"all {state.Count(ranges).Used} {ranges[0].First.Family} addresses for it are in use ({DescribePools(state, request)})");
+                $"all {used} {ranges[0].First.Family} addresses for it are in use ({DescribePools(state, request)}){request.Lan.Describe(taken)}");
     }
 
     private static string DescribePools(State state, Command.AllocateIp request) => string.Join(

@@ -56,6 +56,8 @@ public sealed class ClusterAddresses : IReplicatedEntity<ClusterAddresses.State>
 
             /// <summary>The addresses in the statuses of all objects. Another load balancer may have assigned them.</summary>
             public ImmutableDictionary<IpAddress, AddressOwner> Published { get; init; } = ImmutableDictionary<IpAddress, AddressOwner>.Empty;
+
+            public LanFindings Lan { get; init; } = LanFindings.None;
         }
 
         public sealed record ReleaseIp(AddressOwner Owner, IpAddress Address, string Reason) : Command;
@@ -74,6 +76,9 @@ public sealed class ClusterAddresses : IReplicatedEntity<ClusterAddresses.State>
         /// Null if the owner has lost its address, because it can no longer share it with the other owners. It may request a new one.
         /// </param>
         public sealed record IpAllocated(IpAddress? Address) : Reply;
+
+        /// <summary>Nothing was allocated, because another machine may have the chosen address. Repeat the command with a probe's result.</summary>
+        public sealed record ProbeNeeded(IpAddress Address) : Reply;
 
         /// <summary>The state matches the command.</summary>
         public sealed record Done : Reply;
@@ -121,6 +126,17 @@ public sealed class ClusterAddresses : IReplicatedEntity<ClusterAddresses.State>
 
         public (IpAddress Address, VirtualIpAllocation Allocation)? Find(string ownerUid, bool isV6) =>
             Index.ByOwner.TryGetValue((ownerUid, isV6), out var address) ? (address, Allocations[address].First(u => u.Owner.Uid == ownerUid)) : null;
+
+        /// <summary>The addresses of a range that are neither allocated nor quarantined, in order.</summary>
+        public IEnumerable<IpAddress> FreeAddresses(AddressRange range)
+        {
+            var free = Index.LowestFree(range);
+            while (free is { } address)
+            {
+                yield return address;
+                free = address == range.Last ? null : Index.LowestFree(new AddressRange(address.Plus(1), range.Last));
+            }
+        }
 
         /// <summary>How many of a pool's addresses are allocated, quarantined and free.</summary>
         public (int Used, int Quarantined, long Free) Count(ImmutableArray<AddressRange> ranges)

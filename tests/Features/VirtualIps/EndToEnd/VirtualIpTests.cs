@@ -1,6 +1,7 @@
 using System.Globalization;
 using Fabric.Kubernetes;
 using Fabric.Lab;
+using Fabric.VirtualIps;
 
 namespace Fabric.EndToEnd;
 
@@ -91,6 +92,45 @@ public sealed class FloatingAddressLab() : KubernetesLab(3, isStore: true,
 public sealed class VirtualIpTests(FloatingAddressLab lab) : IClassFixture<FloatingAddressLab>
 {
     internal static readonly TimeSpan Long = TimeSpan.FromSeconds(60);
+
+    /// <summary>Each of two nodes has a LAN of its own, so the leader must ask at least one of them to probe.</summary>
+    [SkippableFact]
+    [Trait("Shard", "native")]
+    public Task An_address_that_another_machine_has_is_skipped() => lab.TestAsync(async () =>
+    {
+        using var machine = LabNamespace.Create("printer");
+        foreach (var number in (int[])[1, 2])
+        {
+            var (node, link, name) = (lab.Nodes[number], $"fabt-lan{number}", $"lan{number}");
+            node.Namespace.Ip("link", "add", link, "up", "type", "veth", "peer", "name", link, "address", "02:00:00:00:00:77", "netns", machine.Name);
+            node.Namespace.Ip("address", "add", $"10.91.{number}.1/24", "dev", link);
+            machine.Run("sh", "-ec", $"ip link set {link} up; ip address add 10.91.{number}.10/24 dev {link}");
+            PutPool(name, $"10.91.{number}.1");
+            await LabWait.UntilAsync(async () => await ConditionAsync(name) is { Reason: "Overlaps" }, "the leader knows the link", Long);
+            PutPool(name, $"10.91.{number}.10-10.91.{number}.11");
+            lab.Server.Apply($$$"""
+                {apiVersion: v1, kind: Service, metadata: {name: {{{name}}}, namespace: default},
+                 spec: {type: LoadBalancer, clusterIP: 10.96.0.9{{{number}}}, clusterIPs: [10.96.0.9{{{number}}}], ports: [{port: 80, nodePort: 3006{{{number}}} }]}}
+                """);
+
+            await LabWait.UntilAsync(async () => await AddressOfAsync(name) is not null, "the Service has an address", Long);
+
+            Assert.Equal($"10.91.{number}.11", await AddressOfAsync(name));
+            var owner = $"10.91.{number}.10 is in use by the machine with the MAC 02:00:00:00:00:77 (seen on {link} of node {node.Lab.Name})";
+            await LabWait.UntilAsync(async () => (await ConditionAsync(name))?.Message?.Contains(owner, StringComparison.Ordinal) == true, owner, Long);
+            await lab.Api.DeleteAsync(ServiceObject.Resource, "default", name, null, default);
+            lab.Server.Delete("addresspools", name);
+        }
+
+        async Task<string?> AddressOfAsync(string service) =>
+            (await lab.Api.GetAsync(ServiceObject.Resource, "default", service, default)).Status?.LoadBalancer?.Ingress is [var only] ? only.Ip : null;
+
+        async Task<ObjectCondition?> ConditionAsync(string pool) =>
+            (await lab.Api.GetAsync(AddressPoolObject.Resource, null, pool, default)).Status?.Conditions is [var ready] ? ready : null;
+
+        void PutPool(string name, string addresses) => lab.Server.Apply(
+            $$$"""{apiVersion: fabric.cni.dev/v1alpha1, kind: AddressPool, metadata: {name: {{{name}}} }, spec: {addresses: [{{{addresses}}}]}}""");
+    });
 
     [SkippableFact]
     [Trait("Tier", "release")]

@@ -10,7 +10,9 @@ namespace Fabric.VirtualIps.Agent;
 /// <summary>Allocates virtual IPs from AddressPools to the objects that claim them, assigns each address to a node, and updates the objects' status.</summary>
 /// <remarks>Nothing here waits for Kubernetes: it uses the objects as last seen, and a separate loop writes their status.</remarks>
 /// <param name="source">Null outside Kubernetes.</param>
-public sealed class AddressController(LeaderTerm term, IAddressObjects? source, bool ignoresExcludeLabel) : ISingletonController, IRangeOwner
+/// <param name="survey">Null: addresses are allocated without asking the LAN.</param>
+public sealed class AddressController(LeaderTerm term, IAddressObjects? source, bool ignoresExcludeLabel, LanSurvey? survey = null)
+    : ISingletonController, IRangeOwner
 {
     /// <summary>How long a restored object waits for its former status. Velero's write of it may fail if Fabric's comes first.</summary>
     private static readonly TimeSpan s_restoreGrace = TimeSpan.FromSeconds(5);
@@ -24,6 +26,7 @@ public sealed class AddressController(LeaderTerm term, IAddressObjects? source, 
     private (AddressObservation Objects, ClusterAddresses.State State, Dictionary<string, string> Refused, ClaimStatuses Statuses)? _settled;
 
     private AddressStatuses? _published;
+    private LanFindings _lan = LanFindings.None;
 
     public ClusterEntity Entity => _addresses;
 
@@ -31,7 +34,11 @@ public sealed class AddressController(LeaderTerm term, IAddressObjects? source, 
 
     public Task WatchAsync(CancellationToken cancellationToken) => source is null
         ? NoThrow.Delay(Timeout.InfiniteTimeSpan, term.Time, cancellationToken)
-        : TaskGroup.RunAsync(token => [source.RunAsync(token), source.Changed.ForwardAsync(term.Changed, token)], cancellationToken);
+        : TaskGroup.RunAsync(token =>
+        [
+            source.RunAsync(token), source.Changed.ForwardAsync(term.Changed, token),
+            survey?.RunAsync(token) ?? NoThrow.Delay(Timeout.InfiniteTimeSpan, term.Time, token),
+        ], cancellationToken);
 
     public async Task<TimeSpan?> ReconcileAsync(CancellationToken cancellationToken)
     {
@@ -56,6 +63,7 @@ public sealed class AddressController(LeaderTerm term, IAddressObjects? source, 
         var verdicts = PoolVerdict.ValidateAll(objects.Pools, usedRanges, term.Interfaces.ReservedAddresses.Union(essential));
         if (await SetPoolsAsync(verdicts, cancellationToken) is { } poolsRetry)
             return (null, poolsRetry);
+        UpdateFindings(verdicts);
         var refused = new Dictionary<string, string>(StringComparer.Ordinal);
         var prepareRetry = await source!.PrepareAsync(objects.Claims, refused, cancellationToken);
         var before = _addresses.State;
@@ -66,8 +74,16 @@ public sealed class AddressController(LeaderTerm term, IAddressObjects? source, 
             && term.RetryIfFailed(await _addresses.AskAsync(new ClusterAddresses.Command.EndQuarantine(expired), cancellationToken)) is { } retryAfter)
             return (null, retryAfter);
         var (claims, retry) = FindSettled(objects, refused) is { } settled ? (settled, null) : await SettleAsync(objects, before, refused, cancellationToken);
-        var pools = verdicts.ToImmutableSortedDictionary(v => v.Pool.Ref.Uid, v => v.ToReport(_addresses.State), StringComparer.Ordinal);
+        var pools = verdicts.ToImmutableSortedDictionary(v => v.Pool.Ref.Uid, v => v.ToReport(_addresses.State, _lan), StringComparer.Ordinal);
         return (new AddressStatuses(pools, claims), MinDelay(MinDelay(next, prepareRetry), retry));
+    }
+
+    private void UpdateFindings(ImmutableArray<PoolVerdict> verdicts)
+    {
+        var findings = survey?.Update([.. verdicts.Where(v => v.Fault is null).Select(v => v.Pool)], _addresses.State) ?? LanFindings.None;
+        if (!ReferenceEquals(findings.Probed, _lan.Probed))
+            _settled = null;
+        _lan = findings;
     }
 
     private ClaimStatuses? FindSettled(AddressObservation objects, Dictionary<string, string> refused) =>
@@ -139,7 +155,7 @@ public sealed class AddressController(LeaderTerm term, IAddressObjects? source, 
         ImmutableArray<AddressClaim> claims, CancellationToken cancellationToken)
     {
         var allocations = AllocationsByUid();
-        var requests = AddressRequests.Build(claims, claim => Evaluate(claim, allocations));
+        var requests = AddressRequests.Build(claims, claim => Evaluate(claim, allocations), _lan);
         var (results, retry) = await term.AskAllAsync(
             ClusterAddresses.Stream, [.. requests.Select(r => new BatchedCommand(r.Request, r.Claim.Ref))], cancellationToken);
         // An owner that has lost a shared address requests another one in the next pass.
@@ -147,10 +163,16 @@ public sealed class AddressController(LeaderTerm term, IAddressObjects? source, 
             retry = TimeSpan.Zero;
         var refusals = results.Select((result, i) => (requests[i].Claim.Ref.Uid, Refusal: (result as AskResult.Rejected)?.Reason.Message))
             .Where(r => r.Refusal is not null);
+        var unprobed = results.Zip(requests, (result, entry) => (Address: ProbeOf(result), entry.Request)).Where(r => r.Address is not null).ToList();
+        foreach (var waiting in unprobed.GroupBy(r => r.Address!.Value, r => r.Request))
+            survey!.Request(waiting.Key, waiting.Count(request => request.Requested is null), _addresses.State);
         // Don't update the status of an object with a pending request: that would remove an address that the object is about to keep.
-        var pending = requests.Skip(results.Count).Select(r => r.Claim.Ref.Uid).ToHashSet(StringComparer.Ordinal);
+        var pending = requests.Skip(results.Count).Select(r => r.Claim.Ref.Uid).Concat(unprobed.Select(r => r.Request.Owner.Uid))
+            .ToHashSet(StringComparer.Ordinal);
         return (claims.Select(c => (c.Ref.Uid, Refusal: (string?)null)).Concat(refusals).Where(r => !pending.Contains(r.Uid))
             .ToLookup(r => r.Uid, r => r.Refusal, StringComparer.Ordinal), retry);
+
+        static IpAddress? ProbeOf(AskResult result) => ((result as AskResult.Replied)?.Reply as ClusterAddresses.Reply.ProbeNeeded)?.Address;
     }
 
     private ILookup<string, (IpAddress Address, ClusterAddresses.VirtualIpAllocation Allocation)> AllocationsByUid() => _addresses.State.Allocations

@@ -9,7 +9,7 @@ internal static class AddressRequests
 {
     /// <returns>First the requests for an address that clients already use, then those for a specific address, then those for any.</returns>
     public static ImmutableArray<(AddressClaim Claim, ClusterAddresses.Command.AllocateIp Request)> Build(
-        ImmutableArray<AddressClaim> claims, Func<AddressClaim, ClaimVerdict> evaluate)
+        ImmutableArray<AddressClaim> claims, Func<AddressClaim, ClaimVerdict> evaluate, LanFindings lan)
     {
         var published = claims.SelectMany(c => c.StatusAddresses.Select(a => (Address: a, Owner: c.Owner))).DistinctBy(p => p.Address)
             .ToImmutableDictionary(p => p.Address, p => p.Owner);
@@ -22,7 +22,7 @@ internal static class AddressRequests
                from request in evaluate(claim).AllocationCommands()
                orderby request.Preferred is not null && (request.Requested ?? request.Preferred) == request.Preferred ? 0
                    : request.Requested is not null ? 1 : 2
-               select (claim, request with { Published = published, Incompatible = IncompatibleWith(claim), Forbidden = ForbiddenFor(claim) }),
+               select (claim, request with { Published = published, Lan = lan, Incompatible = IncompatibleWith(claim), Forbidden = ForbiddenFor(claim) }),
         ];
 
         // One node announces an address. With the policy Local that node must have a pod of each Service, which only equal selectors guarantee.

@@ -46,11 +46,13 @@ internal sealed record PoolVerdict(PoolObservation Pool, string Reason, string? 
         return new PoolVerdict(pool, "", null);
     }
 
-    public PoolReport ToReport(ClusterAddresses.State state)
+    public PoolReport ToReport(ClusterAddresses.State state, LanFindings lan)
     {
-        var (used, quarantined, free) = state.Count(Pool.Ranges);
+        var (used, quarantined, unassigned) = state.Count(Pool.Ranges);
+        var taken = lan.TakenIn(Pool.Ranges).FindAll(address => !state.Allocations.ContainsKey(address));
+        var (free, others) = (unassigned - taken.Count, lan.Describe(taken));
         return Fault is { } fault ? new PoolReport(Pool.Generation, used, 0, false, Reason, fault)
-            : free == 0 && quarantined == 0 ? new PoolReport(Pool.Generation, used, 0, false, "Exhausted", "all its addresses are in use: add some")
-            : new PoolReport(Pool.Generation, used, free, true, "Serves", "it assigns addresses");
+            : free == 0 && quarantined == 0 ? new PoolReport(Pool.Generation, used, 0, false, "Exhausted", $"all its addresses are in use: add some{others}")
+            : new PoolReport(Pool.Generation, used, free, true, "Serves", $"it assigns addresses{others}");
     }
 }
