@@ -80,6 +80,23 @@ public sealed class ClaimTests
     });
 
     [Fact]
+    public void A_reinstalled_node_takes_over_its_claims_and_frees_those_whose_pods_are_gone() => Play(world =>
+    {
+        var (stays, moves) = (world.Start("db-0", 0, "db", OfStatefulSet), world.Start("db-1", 0, "db", OfStatefulSet));
+        var addresses = (stays.Addresses, moves.Addresses);
+
+        stays.Machine.Reinstall();
+        var next = world.Schedule("db-1", 1, "db", OfStatefulSet);
+
+        world.AwaitStatus(Claims, "db-1", "Reserved");
+        world.AwaitStatus(Claims, "db-0", "Bound: pod db-0 on node node-00");
+        world.Await(() => stays.Machine.Agent.Core?.Readiness.Check().IsReady == true, "the node is ready");
+        var restarted = world.Add(world.NewSandbox(stays.Runtime, stays.Pod));
+        Assert.Equal(addresses, (restarted.Addresses, world.Add(next).Addresses));
+        world.AwaitReachable(restarted, next);
+    });
+
+    [Fact]
     public void A_new_sandbox_gets_its_addresses_from_a_full_pool_without_the_store() => Play(world =>
     {
         var first = Enumerable.Range(0, 5).Select(i => world.Start($"db-{i}", 0, "db", OfStatefulSet)).ToList()[0];

@@ -70,6 +70,11 @@ internal static class ClaimRules
         where claim?.Binding?.Node == unbind.Node && claim.Generation == entry.Generation
         select new IpPoolEvent.ClaimUnbound(entry.Claim, unbind.Node, $"pod {claim.Binding!.Pod} is gone");
 
+    public static IEnumerable<IEvent> Inherit(Allocations state, IpAllocator.Command.InheritBindings inherit) =>
+        from entry in state.Claims
+        where entry.Value.Binding?.Node == inherit.Former
+        select new IpPoolEvent.ClaimBound(entry.Key, inherit.Present, entry.Value.Binding!.Pod, entry.Value.Generation + 1);
+
     public static IEnumerable<IEvent> SetOwner(Allocations state, OwnerChange change)
     {
         if (state.Claims.GetValueOrDefault(change.Claim) is not { } claim || claim.Owner != change.From || claim.Owner == change.To)

@@ -58,6 +58,9 @@ public sealed class IpAllocator : IReplicatedEntity<Allocations>
         /// <param name="IsRemoved">Whether it loses its blocks too.</param>
         public sealed record FreeNode(NodeRef Node, bool IsRemoved, string Reason) : Command;
 
+        /// <summary>Hands the bindings of a node's former installation to the present one, which unbinds each when its pod is gone.</summary>
+        public sealed record InheritBindings(NodeRef Former, NodeRef Present) : Command;
+
         public sealed record EndQuarantine(ImmutableSortedDictionary<Cidr, BlockRelease> Expired) : Command;
     }
 
@@ -100,6 +103,7 @@ public sealed class IpAllocator : IReplicatedEntity<Allocations>
             .Where(entry => entry.Claim.Binding is null && state.Claims.GetValueOrDefault(entry.Key) == entry.Claim)
             .Select(entry => new IpPoolEvent.ClaimReleased(entry.Key, release.Reason))),
         Command.FreeNode free => Accept(Free(state, free, at)),
+        Command.InheritBindings inherit => Accept(ClaimRules.Inherit(state, inherit)),
         Command.EndQuarantine end => Accept(
             end.Expired.Intersect(state.Quarantined).Select(block => new IpPoolEvent.QuarantineEnded(block.Key))),
         _ => throw new UnreachableException(command.ToString()),

@@ -40,18 +40,20 @@ internal sealed class PoolController(LeaderTerm term, PoolWatch poolWatch, IKube
         return LeaderTerm.MinDelay(next, await RemovePoolsAsync(cancellationToken) ?? await SetPoolsAsync(self, waitingFor, cancellationToken));
     }
 
-    /// <summary>Releases the allocations of removed nodes, and unbinds the claims of out-of-service nodes.</summary>
+    /// <summary>Releases the allocations of removed nodes, unbinds the claims of out-of-service nodes, and hands over those of reinstalled ones.</summary>
     /// <remarks>A node that is merely unreachable keeps its blocks and claims, because its pods may still run.</remarks>
     private async Task<TimeSpan?> FreeNodesAsync(CancellationToken cancellationToken)
     {
         var bound = State.Claims.Values.Select(claim => claim.Binding?.Node).OfType<NodeRef>().Distinct().ToList();
-        var commands = new List<IpAllocator.Command.FreeNode>();
+        var commands = new List<IpAllocator.Command>();
         foreach (var node in bound.Union(State.Blocks.Values.Select(owner => owner.Node)))
         {
             if (term.Members.Former.GetValueOrDefault(node.Uid) is { FreesCidrs: true } removed)
-                commands.Add(new(node, IsRemoved: true, removed.Reason));
+                commands.Add(new IpAllocator.Command.FreeNode(node, IsRemoved: true, removed.Reason));
             else if (term.Nodes?.Snapshot()?.GetValueOrDefault(node.Node)?.IsOutOfService == true && bound.Contains(node))
-                commands.Add(new(node, IsRemoved: false, $"the node has the taint {NodeObject.OutOfServiceTaint}"));
+                commands.Add(new IpAllocator.Command.FreeNode(node, IsRemoved: false, $"the node has the taint {NodeObject.OutOfServiceTaint}"));
+            else if (SuccessorOf(node) is { } successor && bound.Contains(node))
+                commands.Add(new IpAllocator.Command.InheritBindings(node, successor));
         }
         foreach (var command in commands)
         {
@@ -61,6 +63,9 @@ internal sealed class PoolController(LeaderTerm term, PoolWatch poolWatch, IKube
         // The size of a commit is limited, so the commands may have to be repeated.
         return commands.Count > 0 ? LeaderTerm.RetryAfter : null;
     }
+
+    /// <summary>The installation that has taken a node's name. Kubernetes has given its kubelet the node's pods too.</summary>
+    private NodeRef? SuccessorOf(NodeRef node) => term.Members.Former.ContainsKey(node.Uid) ? term.Members.Members.GetValueOrDefault(node.Node)?.Ref : null;
 
     private async Task<TimeSpan?> EndQuarantinesAsync(CancellationToken cancellationToken)
     {

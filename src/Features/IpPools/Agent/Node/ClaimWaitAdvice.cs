@@ -16,8 +16,8 @@ internal sealed class ClaimWaitAdvice(AllocationFollower cluster, ClusterLink li
         var isPredecessor = holder.Name == waiting.Name;
         var remedy = (isPredecessor, kubernetes.FindPod(waiting)?.Controller?.Kind) switch
         {
-            _ when node == cluster.Self.Node && binding.Node != cluster.Self =>
-                $"that node was reinstalled. Run fabric node remove {node} --uid {binding.Node.Uid}",
+            _ when IsReplaced(binding.Node) =>
+                $"that node was reinstalled. If this lasts, run fabric node remove {node} --uid {binding.Node.Uid}",
             _ when node != cluster.Self.Node && !IsAgentRunning(node) =>
                 $"that node's agent is not running. Start the node or its agent{(isPredecessor ? "" : ", and delete that pod")}. Only if {node} is shut down "
                     + $"and stays so, confirm that with: kubectl taint node {node} {NodeObject.OutOfServiceTaint}=nodeshutdown:NoExecute",
@@ -27,6 +27,9 @@ internal sealed class ClaimWaitAdvice(AllocationFollower cluster, ClusterLink li
         };
         return $"PodIPClaim {key} is still bound to pod {holder} (uid {holder.Uid}) on node {node}: {remedy}";
     }
+
+    /// <summary>A leader of an earlier release leaves the bindings with a node's former installation.</summary>
+    private bool IsReplaced(NodeRef node) => link.Read().Members.Any(member => member.Node == node.Node && !member.IsFormer && member.Uid != node.Uid);
 
     private bool IsAgentRunning(NodeName node) =>
         link.Read().Members.Any(member => member.Node == node && member is { IsFormer: false, State: not (MemberState.Unreachable or MemberState.Down) });
