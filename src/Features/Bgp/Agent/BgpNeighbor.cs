@@ -40,6 +40,9 @@ internal sealed record BgpNeighbor(string Name, IpAddress? Address, InterfaceNam
     public string Key => Address?.ToString() ?? Interface!.Value.Value;
 
     public bool IsInternal => PeerAsn == LocalAsn;
+
+    /// <summary>Whether it has an IPv6 address, and carries IPv4 routes with an IPv6 next hop (RFC 8950). An unnumbered session does that anyway.</summary>
+    public bool HasExtendedNextHop => Address is { IsV6: true } && Families.Any(isV6 => !isV6);
 }
 
 internal sealed record BfdTimers(uint IntervalMilliseconds, uint Multiplier);

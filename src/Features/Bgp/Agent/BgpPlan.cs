@@ -30,5 +30,8 @@ internal sealed record BgpPlan(IpAddress RouterId, ImmutableArray<BgpNeighbor> N
     /// <summary>The pools' addresses that are in use, outside this node's subnets, and selected by no advertisement.</summary>
     public ImmutableArray<IpAddress> Unadvertised { get; init; } = [];
 
+    /// <summary>The host's own addresses. A session may use any of their interfaces, because routes decide.</summary>
+    public ImmutableArray<HostAddress> HostAddresses { get; init; } = [];
+
     public static BgpPlan None { get; } = new(default, [], [], BgpState.Empty.Routes, [], ImmutableDictionary<Cidr, string>.Empty, []);
 }

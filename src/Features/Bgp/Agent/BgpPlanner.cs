@@ -42,6 +42,7 @@ internal sealed class BgpPlanner(BgpInputs inputs, NodeOptions options)
             routes.ToImmutable(), [.. exports.All.Where(export => used.Contains(export.Tag))], withheld.ToImmutable(), [.. _faults])
         {
             Unadvertised = [.. Unadvertised()],
+            HostAddresses = inputs.HostAddresses.RemoveAll(host => host.IsVirtual),
         };
     }
 

@@ -3,6 +3,7 @@ using Fabric.Bgp;
 using Fabric.Bgp.Agent;
 using Fabric.Lab;
 using Fabric.Linux;
+using Fabric.Messages;
 
 namespace Fabric.Node.Tests.Bgp;
 
@@ -44,6 +45,35 @@ public sealed class SpeakerTests : IDisposable
 
         _router.AwaitPaths(prefix, ["node"], Long);
         await AwaitSessionAsync(s => s.IsEstablished);
+    }
+
+    [SkippableTheory]
+    [Trait("Tier", "all")]
+    [InlineData("address: 'fd00:90::fe', families: [IPv4], localASN: 65001")]
+    [InlineData($"interface: {Link}, localASN: 65001")]
+    public async Task A_host_takes_no_route_and_no_address_from_router_advertisements_also_after_a_restart(string peer)
+    {
+        Start(LabBird.Session("node", "local as 64512; neighbor fd00:90::1 as 65001;", channel: "import all; export none; extended next hop on;"));
+        _far.Run("sysctl", "-w", $"net.ipv6.conf.{Link}.accept_ra=2", $"net.ipv6.conf.{Link}.autoconf=1");
+        _world.HostAddresses = [new(Link, IpAddress.Parse("fd00:90::1"), Cidr.Parse("fd00:90::/64"), IsVirtual: false)];
+
+        await ApplyAsync(_world.Peer("tor", peer));
+        MustIgnoreAdvertisementAfter(0);
+        _frr.Stop();
+        var received = Received();
+        _frr.Start();
+        MustIgnoreAdvertisementAfter(received);
+        Assert.DoesNotMatch("vtysh has failed|No such command", _frr.Log);
+
+        void MustIgnoreAdvertisementAfter(int count)
+        {
+            LabWait.Until(() => Received() > count, "a router advertisement arrives", Long);
+            Assert.DoesNotMatch("default|expires", _far.Ip("-6", "route", "show"));
+            Assert.DoesNotContain("dynamic", _far.Ip("-6", "address", "show"), StringComparison.Ordinal);
+        }
+
+        int Received() => int.Parse(
+            _far.Run("grep", "Icmp6InRouterAdvertisements", "/proc/net/snmp6").Split('\t')[^1], System.Globalization.CultureInfo.InvariantCulture);
     }
 
     [SkippableFact]

@@ -105,8 +105,7 @@ internal sealed class FrrConfiguration
         neighbor.Password is { } password ? $"password {password.Secret}" : null,
         $"timers {neighbor.HoldSeconds / 3} {neighbor.HoldSeconds}",
         $"timers connect {ConnectRetrySeconds}",
-        // IPv4 routes with an IPv6 next hop (RFC 8950). An unnumbered session has that anyway.
-        neighbor.Address is { IsV6: true } && neighbor.Families.Any(isV6 => !isV6) ? "capability extended-nexthop" : null,
+        neighbor.HasExtendedNextHop ? "capability extended-nexthop" : null,
         // FRR announces the capability by default, and some routers then keep the routes of a session that has ended.
         neighbor.RestartSeconds is null ? "graceful-restart-disable" : "graceful-restart",
         neighbor.Bfd is { } bfd ? $"bfd profile {AddBfdProfile(bfd)}" : null,

@@ -15,7 +15,7 @@ internal sealed class FrrSpeaker(string directory, TimeProvider time) : IBgpSpea
     private readonly VtyConnection _bgpd = new(Path.Combine(directory, "bgpd.vty"), time), _bfdd = new(Path.Combine(directory, "bfdd.vty"), time);
     private readonly FrrSessions _sessions = new(time);
     private FrrState? _running;
-    private string? _profiles;
+    private string? _profiles, _interfaces;
     private Version? _version;
 
     public string? Warning => WarningFor(_version);
@@ -28,22 +28,24 @@ internal sealed class FrrSpeaker(string directory, TimeProvider time) : IBgpSpea
     {
         var desired = new FrrConfiguration(plan, previousExports);
         var (file, profiles) = (desired.BgpdFile(), desired.BfddFile());
+        var interfaces = RouterAdvertisements.Configuration(plan);
         // Only a restarting FRR reads the files, so a full disk must not delay the changes to the running one.
-        var writeFault = Write("bfdd.conf", profiles) ?? Write("bgpd.conf", file);
+        var writeFault = Write(RouterAdvertisements.FileName, interfaces) ?? Write("bfdd.conf", profiles) ?? Write("bgpd.conf", file);
         var (running, areProfilesCurrent) = (isAudit || !_bgpd.IsOpen ? null : _running, _profiles == profiles);
-        (_running, _profiles) = (null, null);
-        List<string> refused = [];
+        var areInterfacesCurrent = running is not null && _interfaces == interfaces;
+        (_running, _profiles, _interfaces) = (null, null, null);
+        List<string> refused = areInterfacesCurrent ? [] : await ConfigureInterfacesAsync(interfaces, cancellationToken);
         if (running is null || !areProfilesCurrent)
         {
             // A connection from before a restart of FRR would fail.
             _bfdd.Dispose();
-            refused = await _bfdd.ConfigureAsync(profiles.Split('\n', StringSplitOptions.RemoveEmptyEntries), cancellationToken);
+            refused.AddRange(await _bfdd.ConfigureAsync(profiles.Split('\n', StringSplitOptions.RemoveEmptyEntries), cancellationToken));
         }
         running ??= FrrState.Parse(await _bgpd.ShowAsync("show running-config", cancellationToken));
         _version = running.Version ?? _version;
         refused.AddRange(await _bgpd.ConfigureAsync(FrrChanges.Compute(running, desired), cancellationToken));
         if (refused.Count == 0)
-            (_running, _profiles) = (FrrState.Parse(file), profiles);
+            (_running, _profiles, _interfaces) = (FrrState.Parse(file), profiles, interfaces);
         return writeFault is null ? [.. refused] : [.. refused, writeFault];
     }
 
@@ -54,6 +56,14 @@ internal sealed class FrrSpeaker(string directory, TimeProvider time) : IBgpSpea
     {
         _bgpd.Dispose();
         _bfdd.Dispose();
+    }
+
+    private async Task<List<string>> ConfigureInterfacesAsync(string commands, CancellationToken cancellationToken)
+    {
+        // Since FRR 10, mgmtd takes zebra's configuration.
+        var mgmtd = Path.Combine(directory, "mgmtd.vty");
+        using var daemon = new VtyConnection(File.Exists(mgmtd) ? mgmtd : Path.Combine(directory, "zebra.vty"), time);
+        return await daemon.ConfigureAsync(commands.Split('\n', StringSplitOptions.RemoveEmptyEntries), cancellationToken);
     }
 
     /// <returns>Why the file can't be written, or null.</returns>
