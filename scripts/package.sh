@@ -60,6 +60,7 @@ install -m 755 packaging/kubectl_complete-fabric "$root/usr/bin/"
 install -m 644 packaging/fabric.yaml "$root/etc/fabric/"
 install -m 644 packaging/fabric-{node,frr}.service "$root/lib/systemd/system/"
 install -m 755 packaging/fabric-frr "$root/usr/lib/fabric/"
+install -D -m 644 packaging/frr.apparmor "$root/etc/apparmor.d/abstractions/frr.d/fabric"
 install -m 644 packaging/completion.bash "$root/usr/share/bash-completion/completions/fabric"
 ln -s fabric "$root/usr/share/bash-completion/completions/fabric-node"
 install -m 644 packaging/completion.fish "$root/usr/share/fish/vendor_completions.d/fabric.fish"
@@ -86,7 +87,7 @@ mapfile -t taken < <(libraries_of "$root"/usr/lib/fabric/{fabric-node,fabric,fab
 depends=$(debian_packages | cut -d' ' -f2 | paste -sd, | sed 's/,/, /g')
 sed -e "s/@VERSION@/$version-1/; s/@ARCHITECTURE@/$architecture/; s/@MAINTAINER@/$maintainer/; s/@DEPENDS@/$depends/" \
   -e "s/@SIZE@/$(du -sk --exclude=DEBIAN "$root" | cut -f1)/" packaging/control >"$root/DEBIAN/control"
-echo /etc/fabric/fabric.yaml >"$root/DEBIAN/conffiles"
+printf '%s\n' /etc/apparmor.d/abstractions/frr.d/fabric /etc/fabric/fabric.yaml >"$root/DEBIAN/conffiles"
 install -m 755 packaging/{postinst,prerm,postrm} "$root/DEBIAN/"
 (cd "$root" && find . -type f -not -path './DEBIAN/*' -printf '%P\0' | sort -z | xargs -0 md5sum) >"$root/DEBIAN/md5sums"
 chmod -R u=rwX,go=rX "$root"
