@@ -4,12 +4,12 @@ namespace Fabric.Kubernetes;
 
 /// <summary>The command line of a control plane component.</summary>
 /// <param name="source">The source object, for messages.</param>
-internal sealed class ComponentFlags(string source, IReadOnlyList<string> arguments)
+public sealed class ComponentFlags(string source, IReadOnlyList<string> arguments)
 {
     public string Source { get; } = source;
 
     /// <summary>Reads a pod's flags. Some distributions wrap the command in <c>sh -c</c>, so arguments are split at white space.</summary>
-    public static ComponentFlags Of(ControlPlanePod pod) => new($"Pod {ObjectKey.Of(pod)}",
+    internal static ComponentFlags Of(ControlPlanePod pod) => new($"Pod {ObjectKey.Of(pod)}",
     [
         .. (pod.Spec?.Containers ?? []).SelectMany(c => (c.Command ?? []).Concat(c.Args ?? []))
             .SelectMany(argument => argument.Split([' ', '\t', '\n', '"', '\''], StringSplitOptions.RemoveEmptyEntries)),

@@ -9,6 +9,13 @@ public sealed record AddressPoolObject(ObjectMeta Metadata, AddressPoolSpec? Spe
 {
     public static ResourceKind<AddressPoolObject> Resource { get; } =
         new("fabric.cni.dev", "v1alpha1", "AddressPool", "addresspools", IsNamespaced: false, AddressPoolJson.Default.AddressPoolObject);
+
+    /// <summary>A pool that selects only other kinds of objects matches no Service.</summary>
+    [JsonIgnore]
+    public bool IsForServices => Spec?.EgressSelector is null || SelectsServices;
+
+    [JsonIgnore]
+    public bool SelectsServices => Spec is { Namespaces.IsEmpty: false } or { ServiceSelector: not null };
 }
 
 /// <param name="Addresses">Each a CIDR, FIRST-LAST or a single address.</param>

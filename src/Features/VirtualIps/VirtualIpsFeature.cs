@@ -7,5 +7,5 @@ public static class VirtualIpsFeature
 {
     public static IContribution[] ForJournals() => [new VirtualIpEvents(), PastAssignments.Unknown, new VirtualIpHistory()];
 
-    public static IContribution[] ForCommandLine() => [.. ForJournals(), new VirtualIpCommands()];
+    public static IContribution[] ForCommandLine() => [.. ForJournals(), new VirtualIpCommands(), new ServiceLbCheck()];
 }

@@ -66,5 +66,5 @@ public sealed class EgressClaimSource(LeaderTerm term, IKubernetesApi api, ILogg
 
     /// <summary>Whether a pool matches an EgressAddress. A pool that selects only Services does not.</summary>
     private static bool PoolMatches(AddressPoolObject pool, EgressAddressObject egress) =>
-        pool.Spec?.EgressSelector is { } selector ? selector.Matches(egress.Metadata.Labels) : !AddressPoolReader.SelectsServices(pool);
+        pool.Spec?.EgressSelector is { } selector ? selector.Matches(egress.Metadata.Labels) : !pool.SelectsServices;
 }

@@ -41,10 +41,7 @@ public static class AddressPoolReader
         };
     }
 
-    public static bool SelectsServices(AddressPoolObject pool) => pool.Spec is { Namespaces.IsEmpty: false } or { ServiceSelector: not null };
-
-    /// <summary>Whether a pool matches a Service. A pool that selects only other kinds of objects does not.</summary>
-    public static bool MatchesService(AddressPoolObject pool, ObjectMeta service) => (pool.Spec?.EgressSelector is null || SelectsServices(pool))
+    public static bool MatchesService(AddressPoolObject pool, ObjectMeta service) => pool.IsForServices
         && (pool.Spec?.Namespaces is not { IsEmpty: false } namespaces || namespaces.Contains(service.Namespace!))
         && (pool.Spec?.ServiceSelector is not { IsEmpty: false } selector || selector.Matches(service.Labels));
 
