@@ -7,7 +7,7 @@ namespace Fabric.Entities;
 /// <summary>A default-network prefix that is routed to a node in addition to its pod CIDRs. The node reserves none of its addresses for itself.</summary>
 /// <param name="Pool">The name of the prefix's PodIPPool.</param>
 /// <param name="Claim">NAMESPACE/NAME of the PodIPClaim that reserves this single address; null for an ordinary block.</param>
-public sealed record RoutedPrefix(Cidr Prefix, NodeName Node, [property: Redact(Sensitive.Identifier)] string Pool,
+public sealed record RoutedPrefix(Cidr Prefix, NodeName Node, [property: Redact(Sensitive.Name)] string Pool,
     [property: Redact(Sensitive.PodKey), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Claim = null);
 
 /// <summary>The routed prefixes of all nodes. They do not overlap. Immutable.</summary>

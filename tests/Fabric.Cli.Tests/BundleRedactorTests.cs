@@ -35,6 +35,27 @@ public sealed class BundleRedactorTests
     }
 
     [Fact]
+    public async Task Names_that_are_ordinary_words_are_replaced_in_objects_and_logs()
+    {
+        using var bundle = new SupportBundle();
+        var (objects, log) = (Path.Combine(bundle.ClusterFolder, "objects.json"), Path.Combine(bundle.ClusterFolder, "agent.log"));
+        await File.WriteAllTextAsync(objects, """
+            {"items": [
+              {"apiVersion": "v1", "kind": "AddressPool", "metadata": {"name": "public"}, "spec": {"interfaces": ["storage", "eth0"]}},
+              {"kind": "NetworkPolicy", "metadata": {"name": "allow-admin", "namespace": "team", "ownerReferences": [{"name": "backup"}]}}
+            ]}
+            """);
+        await File.WriteAllTextAsync(log, "the pool public is full\n");
+
+        await new BundleRedactor(bundle, Redaction.WithKey("key")).RunAsync(CancellationToken.None);
+
+        var (json, text) = (await File.ReadAllTextAsync(objects), await File.ReadAllTextAsync(log));
+        Assert.DoesNotMatch("public|storage|admin|team|backup", json + text);
+        Assert.Equal($"the pool {JsonNode.Parse(json)!["items"]![0]!["metadata"]!["name"]} is full\n", text);
+        Assert.All(["\"v1\"", "\"eth0\""], kept => Assert.Contains(kept, json, StringComparison.Ordinal));
+    }
+
+    [Fact]
     public async Task An_escape_sequence_does_not_hide_the_address_after_it()
     {
         using var bundle = new SupportBundle();
@@ -45,7 +66,7 @@ public sealed class BundleRedactorTests
 
         var text = await File.ReadAllTextAsync(log);
         Assert.DoesNotMatch(@"71\.72|7172", text);
-        Assert.Matches(@"^it is \\u000710\.[0-9.]+\\u001b2001:[0-9a-f:]+\\nready\n$", text);
+        Assert.Matches(@"^it is \\u000710\.[0-9.]+\\u001b[0-9a-f:]+\\nready\n$", text);
     }
 
     [Fact]

@@ -168,7 +168,7 @@ public sealed class JournalBundleTests
         foreach (var name in (string[])["shop", "default", "node-a", "10.244.1.", "10.96.0."])
             Assert.True(bytes.AsSpan().IndexOf(Encoding.UTF8.GetBytes(name)) < 0, $"{name} was not redacted");
         var web = Assert.Single((await ServiceHistory.AtAsync(imported.Path, null, s_none)).State.Frontends);
-        Assert.Equal((1u, "http", (ushort)80), (web.Id, web.PortName, web.Port));
+        Assert.Equal((1u, Redaction.WithKey("secret").RedactLabel("http"), (ushort)80), (web.Id, web.PortName, web.Port));
         var pod = (await imported.StateAtAsync((EventBound?)null, s_none)).State.Ports.Values.Single(p => p.Request!.Pod is not null);
         Assert.Equal(new ServiceEndpoint(pod.Addresses[0].Address, 8080, EndpointUse.Cluster | EndpointUse.Local), Assert.Single(web.Endpoints));
     }

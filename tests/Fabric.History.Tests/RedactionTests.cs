@@ -119,6 +119,52 @@ public sealed class RedactionTests
     }
 
     [Fact]
+    public void A_name_that_is_an_ordinary_word_is_replaced_in_every_event_and_state()
+    {
+        const string Word = "backup";
+        const string SampleNames =
+            @"\b(shop|web|db|public|billing|blue|tor|databases|sql|http|main|gvisor|alice|sfc|slb|mirror-1|br1|eth1|docker0|dummy0|example)\b";
+        Assert.Equal(Word, _redaction.Redact(Word));
+
+        var leaks = from fixture in Fixtures()
+                    let json = Encoding.UTF8.GetBytes(Regex.Replace(fixture.Json, SampleNames, Word))
+                    let snapshot = new Snapshot(new PersistenceId("bridge", "b"), 1, ManifestOf(fixture.File), default, json)
+                    from leak in Regex.Matches(RedactAlone(snapshot), $".{{0,40}}{Word}")
+                    select $"{fixture.File}: {leak}";
+
+        Assert.True(!leaks.Any(), string.Join('\n', leaks));
+
+        static string RedactAlone(Snapshot snapshot)
+        {
+            var redaction = Redaction.WithKey("secret");
+            redaction.Prescan(snapshot);
+            return Encoding.UTF8.GetString(redaction.RewriteSnapshot(snapshot).Payload.Span);
+        }
+    }
+
+    [Theory]
+    [InlineData("NetworkPolicy team/backup is invalid", "team|backup")]
+    [InlineData("pod team/backup is gone", "team|backup")]
+    [InlineData("AddressPool public is full", "public")]
+    [InlineData("no pool 'public'", "public")]
+    [InlineData("allow-admin is invalid", "allow|admin")]
+    [InlineData("no answer for backup.internal", "backup|internal")]
+    [InlineData("no answer for 10-244-1-5", "244")]
+    [InlineData("reg9=0x9185d147 actions=set_field:0x9185d147->reg9", "185d147")]
+    [InlineData("no route to 2001:DB8:77:1:A8BB:CCFF:FE12:3456 or 0A:58:0A:F4:01:0B", "(?i)db8|a8bb|3456|f4:01")]
+    [InlineData("fe80::9c1e:4a7:5e6f:7a8b ff02::1:ff6f:7a8b 33:33:ff:6f:7a:8b", "9c1e|7a:?8b")]
+    public void Free_text_loses_names_that_were_never_learned_and_all_parts_of_addresses(string text, string secrets) =>
+        Assert.DoesNotMatch(secrets, _redaction.Redact(text));
+
+    [Fact]
+    public void A_name_after_a_known_namespace_is_replaced()
+    {
+        _redaction.Learn("ns", "team");
+
+        Assert.DoesNotContain("backup", _redaction.Redact("team/backup is gone"), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Every_redacted_event_can_still_be_read_in_each_format() => Assert.All(
         from e in NodeEventSamples.All.Values
         from level in Enumerable.Range(NodeEvents.Catalog.LevelOf(e), FormatLevel.Newest - NodeEvents.Catalog.LevelOf(e) + 1)

@@ -59,8 +59,12 @@ internal static partial class PrintedWords
         }
     }
 
-    /// <summary>Omits single letters, which redaction always keeps.</summary>
-    private static IEnumerable<string> Split(string text) => Word().Matches(text).Where(word => word.Length > 1).Select(word => word.Value.ToLowerInvariant());
+    /// <summary>Omits single letters, which redaction always keeps. A name such as <c>host-local</c> also counts as a whole.</summary>
+    private static IEnumerable<string> Split(string text) =>
+        Word().Matches(text).Concat(Compound().Matches(text)).Where(word => word.Length > 1).Select(word => word.Value.ToLowerInvariant());
+
+    [GeneratedRegex(@"\b[a-z][a-z0-9]*([.-][a-z0-9]+)+\b")]
+    private static partial Regex Compound();
 
     [GeneratedRegex(@"^\s*# .*$", RegexOptions.Multiline)]
     private static partial Regex YamlComment();

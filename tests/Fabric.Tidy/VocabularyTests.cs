@@ -25,6 +25,7 @@ public sealed class VocabularyTests
     [InlineData("""class Vault { int Salary { get; } void Pay(int wage) { var bonus = nameof(wage); } } // "secret" """, "")]
     [InlineData("""var text = $"pod {salary:yyyy}\nis {(paid ? "ready" : bonus)}";""", "is pod ready")]
     [InlineData("""var bytes = "route"u8;""", "route")]
+    [InlineData("""var plugin = "host-local";""", "host host-local local")]
     [InlineData("enum Stage { NotReady }", "not ready")]
     [InlineData("class JournalException(ILogger<Bridge> vault);", "bridge exception journal")]
     [InlineData("[JsonSerializable(typeof(A))] class Json; record A(List<B> Peers); record B(int Mtu); record C(int Salary);", "mtu peers")]

@@ -12,16 +12,14 @@ namespace Fabric.Cli;
 /// <summary>Redacts all files of a support bundle with the same pseudonyms, so that logs and objects still match the journals.</summary>
 internal sealed partial class BundleRedactor(SupportBundle bundle, Redaction redaction)
 {
-    private static readonly Dictionary<string, string> s_kinds = new()
-    {
-        ["Node"] = "node", ["Namespace"] = "ns", ["Service"] = "service", ["EndpointSlice"] = "endpointslice", ["Pod"] = "pod",
-    };
-
     /// <summary>Fields that are removed because they can't be redacted reliably: they have free text, or a name embedded in a longer one.</summary>
     private static readonly string[] s_droppedFields = ["annotations", "images", "generateName", "providerID"];
 
     /// <summary>Fields whose members are labels.</summary>
     private static readonly string[] s_labelFields = ["labels", "matchLabels", "nodeSelector", "selector"];
+
+    /// <summary>The fields of Kubernetes objects whose lower-case values are keywords, and not names.</summary>
+    private static readonly string[] s_keywordFields = ["apiVersion", "key", "architecture", "operatingSystem", "finalizers"];
 
     private static readonly JsonSerializerOptions s_indented = new() { WriteIndented = true };
 
@@ -48,7 +46,7 @@ internal sealed partial class BundleRedactor(SupportBundle bundle, Redaction red
         {
             var redacted = Path.Combine(bundle.ScratchFolder, "redacted");
             if (ReadJson(file) is { } json)
-                await File.WriteAllTextAsync(redacted, Redact(json)!.ToJsonString(s_indented), cancellationToken);
+                await File.WriteAllTextAsync(redacted, Redact(json, "", TextRuleOf(file))!.ToJsonString(s_indented), cancellationToken);
             else
                 await File.WriteAllLinesAsync(redacted, File.ReadLines(file).Select(RedactLine), cancellationToken);
             File.Move(redacted, file, overwrite: true);
@@ -56,6 +54,12 @@ internal sealed partial class BundleRedactor(SupportBundle bundle, Redaction red
         foreach (var folder in bundle.NodeFolders)
             Directory.Move(folder, Path.Combine(Path.GetDirectoryName(folder)!, redaction.Learn("node", Path.GetFileName(folder))));
     }
+
+    /// <summary>The agents' files and Fabric's own objects have lower-case keywords, such as the values of options.</summary>
+    private Func<string, string> TextRuleOf(string file) =>
+        Path.GetDirectoryName(file) == bundle.ClusterFolder && !Path.GetFileName(file).StartsWith(ClusterCollector.OwnObjectsPrefix, StringComparison.Ordinal)
+            ? redaction.RedactField
+            : redaction.Redact;
 
     /// <summary>Redacts the text between escape sequences, whose letters and digits would hide a name or an address that follows them.</summary>
     private string RedactLine(string line) => string.Concat(EscapeSequence().Split(line).Select((part, i) => i % 2 == 0 ? redaction.Redact(part) : part));
@@ -104,12 +108,15 @@ internal sealed partial class BundleRedactor(SupportBundle bundle, Redaction red
         {
             foreach (var columns in File.ReadLines(file).Skip(1).Select(line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries))
                 .Where(c => c.Length > 1))
+            {
+                redaction.Learn("ns", columns[0]);
                 redaction.Learn("pod", columns[1]);
+            }
         }
         foreach (var item in (ReadJson(file) as JsonObject)?["items"] as JsonArray ?? [])
         {
-            if (s_kinds.TryGetValue((string?)item?["kind"] ?? "", out var kind))
-                redaction.Learn(kind, (string)item!["metadata"]!["name"]!);
+            if ((string?)item?["kind"] is { } kind && (string?)item["metadata"]?["name"] is { } name)
+                redaction.LearnObject(kind, name);
         }
     }
 
@@ -130,16 +137,16 @@ internal sealed partial class BundleRedactor(SupportBundle bundle, Redaction red
 
     /// <summary>Redacts each JSON string separately, so that a pod named like a field leaves the JSON intact.</summary>
     /// <param name="field">The name of the field that contains the JSON node or its list.</param>
-    private JsonNode? Redact(JsonNode? node, string field = "") => node switch
+    private JsonNode? Redact(JsonNode? node, string field, Func<string, string> redactText) => node switch
     {
         JsonObject members => new JsonObject(members.Where(m => !s_droppedFields.Contains(m.Key))
-            .Select(m => KeyValuePair.Create(RedactKey(m.Key, field), RedactMember(m, members, field)))),
-        JsonArray items => new JsonArray([.. items.Select(item => Redact(item, field))]),
-        JsonValue value when value.TryGetValue(out string? text) => redaction.Redact(text),
+            .Select(m => KeyValuePair.Create(RedactKey(m.Key, field), RedactMember(m, members, field, redactText)))),
+        JsonArray items => new JsonArray([.. items.Select(item => Redact(item, field, redactText))]),
+        JsonValue value when value.TryGetValue(out string? text) => s_keywordFields.Contains(field) ? redaction.RedactKeywords(text) : redactText(text),
         _ => node?.DeepClone(),
     };
 
-    private JsonNode? RedactMember(KeyValuePair<string, JsonNode?> member, JsonObject parent, string field)
+    private JsonNode? RedactMember(KeyValuePair<string, JsonNode?> member, JsonObject parent, string field, Func<string, string> redactText)
     {
         if (s_labelFields.Contains(field) && member.Value is JsonValue label)
             return RedactLabel(member.Key, $"{label}");
@@ -148,19 +155,23 @@ internal sealed partial class BundleRedactor(SupportBundle bundle, Redaction red
         if (member is { Key: "values", Value: JsonArray values } && parent["key"] is JsonValue key)
             return new JsonArray([.. values.Select(value => RedactLabel($"{key}", $"{value}"))]);
 
-        return Redact(member.Value, member.Key);
+        return Redact(member.Value, member.Key, redactText);
     }
 
     /// <summary>Keeps keys made only of letters, which are API field names, except in labels and ConfigMap data, where users choose the keys.</summary>
-    private string RedactKey(string key, string field) =>
-        key.All(char.IsAsciiLetter) && field != "data" && !s_labelFields.Contains(field) ? key : redaction.RedactIdentifier(key);
+    private string RedactKey(string key, string field)
+    {
+        if (field == "data")
+            return redaction.Redact(key);
+        return key.All(char.IsAsciiLetter) && !s_labelFields.Contains(field) ? key : redaction.RedactKeywords(key);
+    }
 
     /// <summary>Redacts a label's value. A label that repeats an object's name gets that object's pseudonym.</summary>
     private JsonNode RedactLabel(string key, string value) => key switch
     {
         "kubernetes.io/metadata.name" => redaction.Learn("ns", value),
         "kubernetes.io/service-name" => redaction.Learn("service", value),
-        "kubernetes.io/hostname" => redaction.Redact(value),
+        "kubernetes.io/hostname" => redaction.RedactField(value),
         _ => redaction.RedactLabel(value),
     };
 

@@ -19,6 +19,9 @@ internal sealed partial class ClusterCollector(Kubectl kubectl, SupportBundle bu
     /// <summary>One pod on each line, beginning with its namespace and name. Whole Pod objects may have secrets in their environment.</summary>
     public const string PodsFile = "pods.txt";
 
+    /// <summary>Begins the names of the files with the objects of Fabric's namespace.</summary>
+    public const string OwnObjectsPrefix = "fabric-";
+
     private static readonly string[] s_clusterKinds =
     [
         "nodes", "namespaces", "services", "endpointslices", "servicecidrs", "network-attachment-definitions", "nodenetworks.fabric.cni.dev",
@@ -68,7 +71,7 @@ internal sealed partial class ClusterCollector(Kubectl kubectl, SupportBundle bu
         await TryAsync(PodsFile, () => kubectl.SaveAsync(["get", "pods", "-A", "-o", "wide"], Path.Combine(bundle.ClusterFolder, PodsFile), cancellationToken));
         await TryAsync("version", () => kubectl.SaveAsync(["get", "--raw", "/version"], Path.Combine(bundle.ClusterFolder, "version.json"), cancellationToken));
         var kinds = s_clusterKinds.Select(kind => (Kind: kind, Scope: "-A", File: kind))
-            .Concat(s_fabricKinds.Select(kind => (Kind: kind, Scope: $"--namespace={AgentPods.Namespace}", File: $"fabric-{kind}")));
+            .Concat(s_fabricKinds.Select(kind => (Kind: kind, Scope: $"--namespace={AgentPods.Namespace}", File: OwnObjectsPrefix + kind)));
         await Parallel.ForEachAsync(kinds, _parallel, async (objects, _) =>
         {
             var (exitCode, json, error) = await kubectl.TryRunAsync(["get", objects.Kind, objects.Scope, "-o", "json"], cancellationToken);

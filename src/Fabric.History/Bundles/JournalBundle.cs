@@ -30,6 +30,11 @@ public static class JournalBundle
         if (File.Exists(bundle))
             throw new HistoryException($"{bundle} already exists");
         var range = await RangeAsync(history, since, until, cancellationToken);
+        if (redaction is not null && await TryStateAsync(history, range.Through, cancellationToken) is { } state)
+        {
+            foreach (var block in state.PodCidrs)
+                redaction.LearnPodCidr(block);
+        }
         string[] copies = [.. FeatureJournal.All.Select(journal => journal.FileName).Prepend("db").Select(name => $"{bundle}.{Environment.ProcessId}.{name}")];
         var missing = ImmutableArray.CreateBuilder<string>();
         try

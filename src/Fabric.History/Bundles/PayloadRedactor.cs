@@ -37,7 +37,7 @@ internal sealed class PayloadRedactor(Redaction redaction)
                 writer.WriteStartArray();
                 var element = field.Element();
                 foreach (var item in value.EnumerateArray())
-                    Write(writer, item, element);
+                    WriteItem(writer, item, element);
                 writer.WriteEndArray();
                 break;
             case JsonValueKind.String:
@@ -50,6 +50,17 @@ internal sealed class PayloadRedactor(Redaction redaction)
                 value.WriteTo(writer);
                 break;
         }
+    }
+
+    private void WriteItem(Utf8JsonWriter writer, JsonElement item, Field field)
+    {
+        if (field.Json?.Type != typeof(AddressRange) || !AddressRange.TryParse($"{item}", null, out var range))
+        {
+            Write(writer, item, field);
+            return;
+        }
+        foreach (var part in redaction.RedactRange(range))
+            writer.WriteStringValue($"{part}");
     }
 
     private void WriteProperty(Utf8JsonWriter writer, JsonProperty property, JsonElement owner, Field parent)
@@ -79,11 +90,14 @@ internal sealed class PayloadRedactor(Redaction redaction)
             return Field.Of(StoredTypes.Find($"{manifest}"), null);
         if (!_fields.TryGetValue(type, out var fields))
         {
-            _fields[type] = fields = type.Properties.Where(p => p.Get is not null)
-                .ToDictionary(p => p.Name, p => Field.Of(InfoOf(type, p.PropertyType), Field.DeclarationOf(p.AttributeProvider)));
+            _fields[type] = fields = type.Properties.Where(p => p.Get is not null).ToDictionary(p => p.Name, p =>
+                Field.Of(IsReason(p) ? null : InfoOf(type, p.PropertyType), Field.DeclarationOf(p.AttributeProvider)));
         }
         return fields.GetValueOrDefault(name) ?? (type.Type == typeof(NodeState) && StoredTypes.FindSlice(name) is { } slice ? Field.Of(slice, null) : null);
     }
+
+    /// <summary>A reason is free text even if it has one word, such as "removed".</summary>
+    private static bool IsReason(JsonPropertyInfo property) => property.Name == "reason" && property.PropertyType == typeof(string);
 
     private static JsonTypeInfo? InfoOf(JsonTypeInfo owner, Type? type) =>
         type is not null && owner.Options.TryGetTypeInfo(Nullable.GetUnderlyingType(type) ?? type, out var info) ? info : null;

@@ -7,15 +7,30 @@ namespace Fabric.History;
 
 /// <summary>Replaces names and addresses by pseudonyms. They are deterministic for a key, and can't be reversed without it.</summary>
 /// <remarks>
-/// If two addresses share a prefix, their pseudonyms share one of the same length, so subnets stay subnets (as in Crypto-PAn; Xu and others, 2002). The
-/// first 8 and last 8 bits of an IPv4 address are unchanged (IPv6: the first 16 and last 64), so that private networks and gateways are still recognised.
+/// If two addresses share a prefix, their pseudonyms share one of the same length, so subnets stay subnets (as in Crypto-PAn; Xu and others, 2002).
+/// Two things stay recognizable, because diagnoses depend on them: the well-known range of an address, and a gateway's offset in its block.
 /// </remarks>
 public sealed class Pseudonyms(byte[] key)
 {
     // Prefix of Fabric's well-known MAC addresses (docs/ovs-pipeline.md), which are not sensitive.
     private const ulong FabricMacPrefix = 0x0a_fa_b0;
 
-    private readonly Dictionary<(bool IsV6, int Length, UInt128 Prefix), UInt128> _flipBits = [];
+    private const ulong SolicitedNodeMacPrefix = 0x33_33_ff;
+
+    private const int V4BlockLength = 24, V6BlockLength = 64;
+
+    /// <summary>Addresses that are the same in every network, and netmasks.</summary>
+    private static readonly Cidr[] s_keptRanges = Parse("0.0.0.0/8", "127.0.0.0/8", "169.254.0.0/16", "224.0.0.0/3", "::/112", "ff00::/8");
+
+    private static readonly Cidr s_solicitedNode = Cidr.Parse("ff02::1:ff00:0/104"), s_mapped = Cidr.Parse("::ffff:0:0/96"),
+        s_linkLocal = Cidr.Parse("fe80::/64");
+
+    /// <summary>A pseudonym is in one of these ranges exactly if its address is.</summary>
+    private static readonly Cidr[] s_ranges =
+        [.. s_keptRanges, s_solicitedNode, s_mapped, s_linkLocal, .. Parse("10.0.0.0/8", "100.64.0.0/10", "172.16.0.0/12", "192.168.0.0/16", "fd00::/8")];
+
+    private readonly HashSet<(bool IsV6, int Length)> _blockLengths = [(false, V4BlockLength), (true, V6BlockLength)];
+    private readonly Dictionary<Cidr, bool> _flipBits = [];
     private readonly Dictionary<(string Kind, string Name), string> _names = [];
 
     /// <param name="kind">The pseudonym's prefix: <c>pod</c>, <c>ns</c>, <c>node</c>.</param>
@@ -41,31 +56,54 @@ public sealed class Pseudonyms(byte[] key)
         });
     }
 
+    /// <summary>Keeps the gateways' offsets in all blocks of that size. It has no effect once an address was mapped: pseudonyms must not change.</summary>
+    public void LearnBlockSize(Cidr block)
+    {
+        if (_flipBits.Count == 0)
+            _blockLengths.Add((block.IsV6, block.PrefixLength));
+    }
+
     public IpAddress MapAddress(IpAddress address)
     {
         var bits = address.Bits;
-        if (!address.IsV6)
-        {
-            // 0.0.0.0/8, loopback, link-local and multicast addresses and netmasks are not sensitive.
-            return (uint)bits >> 24 is 0 or 127 or >= 224 || (uint)bits >> 16 == 0xA9FE
-                ? address
-                : IpAddress.V4((uint)Scramble(address, 8, 24));
-        }
-        // An EUI-64 link-local address is rebuilt from the pseudonym of its MAC address, and an IPv4-mapped one from that of its IPv4
-        // address. :: and multicast are not sensitive.
-        return (ulong)(bits >> 64) switch
-        {
-            0xFE80_0000_0000_0000 when ((ulong)bits >> 24 & 0xFFFF) == 0xFFFE => MapMac(MacOf((ulong)bits)).LinkLocal(),
-            0 when bits >> 32 == 0xFFFF => IpAddress.V6(bits >> 32 << 32 | MapAddress(IpAddress.V4((uint)bits)).Bits),
-            0 => address,
-            var high when high >> 54 == 0xFE80 >> 6 || high >> 56 == 0xFF => address,
-            _ => IpAddress.V6(Scramble(address, 16, 64)),
-        };
+        if (s_mapped.Contains(address))
+            return IpAddress.V6(s_mapped.Network.Bits | MapAddress(IpAddress.V4((uint)bits)).Bits);
+        var isEui64 = ((ulong)bits >> 24 & 0xFFFF) == 0xFFFE;
+        if (s_linkLocal.Contains(address) && isEui64)
+            return MapMac(MacOf((ulong)bits)).LinkLocal();
+
+        // A solicited-node address ends with 24 bits of a unicast address.
+        var hasUnicastBits = s_solicitedNode.Contains(address) && address != s_solicitedNode.Network;
+        if (!hasUnicastBits && s_keptRanges.Any(range => range.Contains(address)))
+            return address;
+        var scrambled = Scramble(address);
+        return address.IsV6 ? IpAddress.V6(scrambled) : IpAddress.V4((uint)scrambled);
     }
 
-    public MacAddress MapMac(MacAddress mac) => mac.IsMulticast || mac.Bits == 0 || mac.Bits >> 24 == FabricMacPrefix
-        ? mac
-        : MacAddress.LocallyAdministered(BinaryPrimitives.ReadUInt64BigEndian(Hash("mac", mac.ToString())) & 0xFFFF_FFFF_FFFF);
+    /// <summary>The ranges that have exactly the pseudonyms of a range's addresses. Pseudonyms keep prefixes, but not their order.</summary>
+    public IEnumerable<AddressRange> MapRange(AddressRange range)
+    {
+        return Split(new Cidr(range.First, 0)).Select(part => new Cidr(MapAddress(part.Network), part.PrefixLength))
+            .Select(part => new AddressRange(part.Network, part.Last)).Order();
+
+        IEnumerable<Cidr> Split(Cidr block)
+        {
+            if (!range.Overlaps(block))
+                return [];
+            if (range.Contains(block.Network) && range.Contains(block.Last))
+                return [block];
+            return [.. Split(new Cidr(block.Network, block.PrefixLength + 1)), .. Split(new Cidr(block.Last, block.PrefixLength + 1))];
+        }
+    }
+
+    public MacAddress MapMac(MacAddress mac)
+    {
+        if (mac.Bits >> 24 == SolicitedNodeMacPrefix)
+            return new MacAddress(SolicitedNodeMacPrefix << 24 | (ulong)MapAddress(s_solicitedNode.At(mac.Bits & 0xFF_FFFF)).Bits & 0xFF_FFFF);
+        return mac.IsMulticast || mac.Bits == 0 || mac.Bits >> 24 == FabricMacPrefix
+            ? mac
+            : MacAddress.LocallyAdministered(BinaryPrimitives.ReadUInt64BigEndian(Hash("mac", mac.ToString())) & 0xFFFF_FFFF_FFFF);
+    }
 
     /// <summary>Replaces the id of an interned text that retention has dropped.</summary>
     public long MapTextId(long id) => BinaryPrimitives.ReadInt64BigEndian(Hash("text", $"{id}")) & long.MaxValue;
@@ -73,24 +111,31 @@ public sealed class Pseudonyms(byte[] key)
     private static MacAddress MacOf(ulong interfaceId) =>
         new((interfaceId >> 40 ^ 0x02_0000) << 24 | interfaceId & 0xFF_FFFF);
 
+    private static Cidr[] Parse(params string[] ranges) => [.. ranges.Select(range => Cidr.Parse(range))];
+
     // A hash of the preceding bits decides whether a bit is flipped, so common prefixes stay common.
-    private UInt128 Scramble(IpAddress address, int from, int to)
+    private UInt128 Scramble(IpAddress address)
     {
         var bits = address.Bits;
-        for (var i = from; i < to; i++)
+        for (var length = 0; length < address.Width; length++)
         {
-            var shift = address.Width - i;
-            bits ^= FlipBit(address.IsV6, i, address.Bits >> shift) << (shift - 1);
+            if (IsFlippedAfter(new Cidr(address, length)))
+                bits ^= UInt128.One << (address.Width - length - 1);
         }
         return bits;
     }
 
-    private UInt128 FlipBit(bool isV6, int length, UInt128 prefix)
+    private bool IsFlippedAfter(Cidr prefix)
     {
-        if (!_flipBits.TryGetValue((isV6, length, prefix), out var bit))
-            _flipBits[(isV6, length, prefix)] = bit = (UInt128)(Hash("bit", $"{isV6}/{length}/{prefix}")[0] & 1);
-        return bit;
+        if (_flipBits.TryGetValue(prefix, out var isFlipped))
+            return isFlipped;
+        var leadsToRange = s_ranges.Any(range => range.PrefixLength > prefix.PrefixLength && prefix.Contains(range.Network));
+        return _flipBits[prefix] = !leadsToRange && !LeadsToGateway(prefix) && (Hash("bit", $"{prefix}")[0] & 1) == 1;
     }
+
+    /// <summary>Whether a prefix within a block has the block's first, second or third address. Commands compute a node's gateways from its block.</summary>
+    private bool LeadsToGateway(Cidr prefix) => _blockLengths.Where(block => block.IsV6 == prefix.IsV6 && block.Length <= prefix.PrefixLength)
+        .Any(block => prefix.Network.Bits - new Cidr(prefix.Network, block.Length).Network.Bits <= 2);
 
     private byte[] Hash(string kind, string text) => HMACSHA256.HashData(key, Encoding.UTF8.GetBytes($"{kind}\0{text}"));
 }

@@ -15,6 +15,8 @@ public sealed partial class Redaction
         _ when type == typeof(AttachmentId) => RedactAttachment(text),
         _ when type == typeof(ContainerId) => RedactId(text),
         _ when type == typeof(NetworkName) => RedactNetwork(text),
+        _ when type == typeof(InterfaceName) => _names.RedactName(text),
+        _ when type == typeof(string) && kind == Sensitive.Text => RedactUnmarked(text),
         _ => RedactValue(text, kind),
     };
 
@@ -32,6 +34,18 @@ public sealed partial class Redaction
 
     internal long RedactFlowId(long id) => _textIds.GetValueOrDefault(id, pseudonyms.MapTextId(id));
 
+    internal IEnumerable<AddressRange> RedactRange(AddressRange range) => pseudonyms.MapRange(range);
+
+    private string RedactUnmarked(string text)
+    {
+        var redacted = RedactText(text);
+        if (redacted != text)
+            return redacted;
+        if (!KnownNames.ObjectName().IsMatch(text))
+            return text;
+        return text.Contains('/', StringComparison.Ordinal) ? RedactPodKey(text) : _names.RedactName(text);
+    }
+
     private string RedactValue(string text, Sensitive kind) => kind switch
     {
         Sensitive.No => text,
@@ -39,10 +53,14 @@ public sealed partial class Redaction
         Sensitive.Identifier => RedactIdentifier(text),
         Sensitive.Description => RedactDescription(text),
         Sensitive.Node => RedactNode(text),
-        Sensitive.Namespace => MapName("ns", text),
-        Sensitive.Pod => MapName("pod", text),
+        Sensitive.Namespace => _names.MapName("ns", text),
+        Sensitive.Pod => _names.MapName("pod", text),
         Sensitive.PodKey => RedactPodKey(text),
-        Sensitive.Service => text.Split('/') is [var ns, var name] ? $"{MapName("ns", ns)}/{MapName("service", name)}" : MapName("service", text),
+        Sensitive.Service => text.Split('/') is [var ns, var name]
+            ? $"{_names.MapName("ns", ns)}/{_names.MapName("service", name)}"
+            : _names.MapName("service", text),
+        Sensitive.Name => _names.RedactName(text),
+        Sensitive.Port => text.All(char.IsAsciiDigit) ? text : RedactLabel(text),
         Sensitive.Network => RedactNetwork(text),
         Sensitive.Uid => RedactId(text),
         Sensitive.Label => RedactLabel(text),
@@ -59,41 +77,33 @@ public sealed partial class Redaction
         // A wildcard can't match part of a pseudonym, so it stands for its whole label.
         var redacted = string.Join('.', name.Split('.').Select(label => label.AsSpan().ContainsAny('*', '?') ? "?*" : pseudonyms.MapName("dns", label)));
         // A single label may be a common word, so don't register it for replacement in other texts.
-        return name.Contains('.', StringComparison.Ordinal) ? _replacements[name] = redacted : redacted;
+        return name.Contains('.', StringComparison.Ordinal) ? _names.Replacements[name] = redacted : redacted;
     }
 
     /// <summary>Redacts the name as a stream id, because the network's flow cookies are derived from that id.</summary>
     private string RedactNetwork(string name) =>
-        NetworkName.TryParse(name, null, out _) ? Stream(new PersistenceId(FlowOwners.NetworkKind, name)).Key : RedactIdentifier(name);
+        NetworkName.TryParse(name, null, out _) ? Stream(new PersistenceId(FlowOwners.NetworkKind, name)).Key : _names.RedactName(name);
 
     /// <summary>Redacts <c>NAMESPACE/NAME</c>, which has the suffix <c>@NETWORK</c> on a virtual network.</summary>
     private string RedactPodKey(string key)
     {
         if (key.Split('/') is not [var ns, var name])
-            return RedactIdentifier(key);
-        var pod = $"{MapName("ns", ns)}/{MapName("pod", name.Split('@')[0])}";
+            return RedactText(key);
+        var pod = $"{_names.MapName("ns", ns)}/{_names.MapName("pod", name.Split('@')[0])}";
         var suffixStart = name.IndexOf('@');
-        return suffixStart > 0 ? pod + RedactIdentifier(name[suffixStart..]) : pod;
+        return suffixStart > 0 ? pod + _names.RedactNames(name[suffixStart..]) : pod;
     }
 
     /// <summary>Redacts a label selector, such as one that names a policy's address set. Its labels get the same pseudonyms as in objects.</summary>
-    private string RedactSelector(string text) => ReplaceParts(text, SelectorValues(), RedactIdentifier, match =>
-        string.Join(',', match.Value.Split(',').Select(value => match.Groups["ns"].Success ? MapName("ns", value) : RedactLabel(value))));
+    private string RedactSelector(string text) => ReplaceParts(text, SelectorValues(), RedactKeywords, match =>
+        string.Join(',', match.Value.Split(',').Select(value => match.Groups["ns"].Success ? _names.MapName("ns", value) : RedactLabel(value))));
 
     /// <summary>Redacts a description, including references such as <c>Pod NAMESPACE/NAME</c> to objects that appear nowhere else.</summary>
-    private string RedactDescription(string text) => ReplaceParts(text, ObjectReferences(), part => RedactText(part), match =>
+    private string RedactDescription(string text) => ReplaceParts(text, KnownNames.ObjectReferences(), part => RedactText(part), match =>
     {
-        var ns = match.Groups["ns"] is { Success: true, Value: var nsName } ? $"{MapName("ns", nsName)}/" : "";
         var (kind, name) = (match.Groups["kind"].Value, match.Groups["name"].Value);
-        return $"{RedactIdentifier(kind)} {ns}{kind switch
-        {
-            "Pod" => MapName("pod", name),
-            "Node" => MapName("node", name),
-            "Namespace" => MapName("ns", name),
-            // Without a namespace, the word after the kind is ordinary text, not an object name.
-            "Service" or "EndpointSlice" when ns.Length > 0 => MapName(kind.ToLowerInvariant(), name),
-            _ => RedactText(name),
-        }}";
+        var ns = match.Groups["ns"].Success ? $"{_names.MapName("ns", match.Groups["ns"].Value)}/" : "";
+        return $"{RedactIdentifier(kind)} {ns}{_names.LearnObject(kind, name)}";
     });
 
     /// <summary>Replaces the matches and the text between them separately, so that no pseudonym is replaced again.</summary>
@@ -111,9 +121,4 @@ public sealed partial class Redaction
     [GeneratedRegex(@"(?<ns>(?<= in namespace |kubernetes\.io/metadata\.name!?=)[a-z0-9-]+|(?<=kubernetes\.io/metadata\.name (not)?in \()[a-z0-9,-]+)"
         + @"|(?<==)[A-Za-z0-9_.-]+|(?<= (not)?in \()[A-Za-z0-9_.,-]+", RegexOptions.ExplicitCapture)]
     private static partial Regex SelectorValues();
-
-    [GeneratedRegex(@"\b(?<kind>Pod|Node|Namespace|Service|EndpointSlice|[A-Za-z]*(Network|Traffic)Policy) ((?<ns>[a-z0-9-]+)/)?"
-        + "(?<name>[a-z0-9]([a-z0-9.-]*[a-z0-9])?)",
-        RegexOptions.ExplicitCapture)]
-    private static partial Regex ObjectReferences();
 }

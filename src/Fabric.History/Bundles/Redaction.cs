@@ -11,26 +11,27 @@ namespace Fabric.History;
 
 /// <summary>Replaces names, labels, ids and addresses by pseudonyms, in a journal's copy or in any text.</summary>
 /// <remarks>
-/// Known names of pods, nodes and so on get a pseudonym with their kind as prefix. Any other word is kept only if it is in the <see cref="Vocabulary"/>. Not
-/// thread-safe.
+/// Known names of pods, nodes and so on get a pseudonym with their kind as prefix. Any other word is kept only if it is in the <see cref="Vocabulary"/>, and
+/// does not stand where a name does. Not thread-safe.
 /// </remarks>
 public sealed partial class Redaction(Pseudonyms pseudonyms) : IJournalRewriter
 {
-    private const string CausePrefix = "cause: ", GenericKind = "name";
+    private const string CausePrefix = "cause: ";
 
     /// <summary>The maximum number of digits between two colons of an IPv6 address.</summary>
     private const int MaxGroupLength = 4;
 
-    private readonly Dictionary<string, string> _replacements = new(StringComparer.Ordinal);
+    private readonly KnownNames _names = new(pseudonyms);
     private readonly Dictionary<long, long> _textIds = [];
     private readonly Dictionary<long, long> _causeIds = [];
     private PayloadRedactor? _payloads;
 
-    /// <summary>What is replaced besides addresses: nothing, words outside the vocabulary, or also ids and learned names.</summary>
+    /// <summary>What is replaced besides addresses: nothing, words outside the vocabulary, also unknown compounds, or also ids and names.</summary>
     private enum Replace
     {
         Nothing,
         Unknown,
+        UnknownAndCompounds,
         UnknownAndNames,
     }
 
@@ -41,17 +42,34 @@ public sealed partial class Redaction(Pseudonyms pseudonyms) : IJournalRewriter
     /// <summary>Registers a name that appears in no journal, so that <see cref="Redact"/> replaces it.</summary>
     /// <param name="kind">As in the pseudonym: <c>pod</c>, <c>ns</c>, <c>node</c>, <c>host</c>, <c>service</c> or <c>endpointslice</c>.</param>
     /// <returns>The pseudonym.</returns>
-    public string Learn(string kind, string name) => MapName(kind, name);
+    public string Learn(string kind, string name) => _names.MapName(kind, name);
+
+    /// <summary>The same for a Kubernetes object of any kind.</summary>
+    public string LearnObject(string kind, string name) => _names.LearnObject(kind, name);
+
+    /// <summary>Keeps a node's gateways at their offsets in its pod CIDR. Call it before anything is redacted.</summary>
+    public void LearnPodCidr(Cidr block) => pseudonyms.LearnBlockSize(block);
 
     /// <summary>Replaces addresses, ids and the names learned so far in any text, such as a line of a log.</summary>
     /// <remarks>Method signatures in stack traces are kept: they contain no user data, and their words are not in the vocabulary.</remarks>
     public string Redact(string text) => ReplaceParts(text, StackFrame(), part => CookieText().Replace(RedactText(part), RedactCookie), frame => frame.Value);
 
+    /// <summary>Redacts a string in a Kubernetes object. Its keywords begin with a capital, so a lower-case word is a name.</summary>
+    public string RedactField(string text)
+    {
+        var redacted = Redact(text);
+        var isKeptName = redacted == text && KnownNames.ObjectName().IsMatch(text) && !Vocabulary.IsDefaultName(text);
+        return isKeptName ? RedactLabel(text) : redacted;
+    }
+
     /// <summary>Replaces a label value, even if it is a common word.</summary>
-    public string RedactLabel(string value) => pseudonyms.MapName(GenericKind, value);
+    public string RedactLabel(string value) => pseudonyms.MapName(KnownNames.GenericKind, value);
+
+    /// <summary>Replaces whatever Fabric does not print in a text without names, such as a label's key.</summary>
+    public string RedactKeywords(string text) => RedactText(text, Replace.UnknownAndCompounds);
 
     /// <summary>Replaces addresses and words outside the vocabulary. Learned names that are common words are kept.</summary>
-    public string RedactIdentifier(string text) => RedactText(text, Replace.Unknown);
+    internal string RedactIdentifier(string text) => RedactText(text, Replace.Unknown);
 
     /// <summary>Redacts JSON according to the type that it was serialized from.</summary>
     public ReadOnlyMemory<byte> RedactJson(ReadOnlyMemory<byte> json, JsonTypeInfo? type) => (_payloads ??= new PayloadRedactor(this)).Redact(json, type);
@@ -97,8 +115,9 @@ public sealed partial class Redaction(Pseudonyms pseudonyms) : IJournalRewriter
             ClusterObserver.PersistenceKind when PersistenceId.TryParse(stream.Key, null, out var source) => ClusterObserver.Id(Stream(source)),
             // tunnel/PEER, or tunnel/NETWORK/PEER in a virtual network.
             "tunnel" when stream.Key.LastIndexOf('/') + 1 is var peer =>
-                new PersistenceId(stream.Kind, RedactIdentifier(stream.Key[..peer]) + RedactNode(stream.Key[peer..])),
-            _ => new PersistenceId(RedactIdentifier(stream.Kind), RedactIdentifier(stream.Key)),
+                new PersistenceId(stream.Kind, _names.RedactNames(stream.Key[..peer]) + RedactNode(stream.Key[peer..])),
+            "followed" => new PersistenceId(stream.Kind, RedactIdentifier(stream.Key)),
+            _ => new PersistenceId(RedactIdentifier(stream.Kind), _names.RedactNames(stream.Key)),
         };
         if (redacted != stream)
             _causeIds.TryAdd(CookieCause.Of(stream).Id, CookieCause.Of(redacted).Id);
@@ -112,20 +131,17 @@ public sealed partial class Redaction(Pseudonyms pseudonyms) : IJournalRewriter
         stream.Kind is AgentLifecycle.PersistenceKind or NodeNetworks.PersistenceKind
         || InstalledFeatures.Of<FeatureEvents>().Any(f => f.StreamKind == stream.Kind);
 
-    private string RedactNode(string name) => MapName("node", name);
+    private string RedactNode(string name) => _names.MapName("node", name);
 
-    private string MapName(string kind, string name) => _replacements[name] = pseudonyms.MapName(kind, name);
-
-    private string RedactId(string id) => id.Length == 0 ? id : _replacements[id] = pseudonyms.MapId(id);
+    private string RedactId(string id) => id.Length == 0 ? id : _names.Replacements[id] = pseudonyms.MapId(id);
 
     // CONTAINER/IFNAME
     private string RedactAttachment(string text) =>
-        text.IndexOf('/') is > 0 and var end ? RedactId(text[..end]) + RedactIdentifier(text[end..]) : RedactId(text);
+        text.IndexOf('/') is > 0 and var end ? RedactId(text[..end]) + _names.RedactNames(text[end..]) : RedactId(text);
 
     private ObjectRef? RedactObject(ObjectRef? o) => o is null ? null : o with
     {
-        Kind = RedactIdentifier(o.Kind), Namespace = MapName("ns", o.Namespace), Name = MapName(o.Kind == "Node" ? "node" : "pod", o.Name),
-        Uid = RedactId(o.Uid),
+        Kind = RedactIdentifier(o.Kind), Namespace = _names.MapName("ns", o.Namespace), Name = _names.LearnObject(o.Kind, o.Name), Uid = RedactId(o.Uid),
     };
 
     /// <summary>A flow's cookie identifies its cause (the owning entity) by a number derived from that entity's name, so it must change too.</summary>
@@ -140,7 +156,13 @@ public sealed partial class Redaction(Pseudonyms pseudonyms) : IJournalRewriter
     }
 
     /// <summary>Redacts free text token by token.</summary>
-    private string RedactText(string text, Replace replace = Replace.UnknownAndNames) => Token().Replace(LoadedVtep().Replace(text, RedactVtep), match =>
+    private string RedactText(string text, Replace replace = Replace.UnknownAndNames)
+    {
+        var withoutHex = EndpointNumber().Replace(LoadedVtep().Replace(text, RedactVtep), number => pseudonyms.MapId(number.Value));
+        return Token().Replace(withoutHex, match => RedactToken(withoutHex, match, replace));
+    }
+
+    private string RedactToken(string text, Match match, Replace replace)
     {
         var token = match.Value;
         if (match.Groups["mac"].Success && MacAddress.TryParse(token, null, out var mac))
@@ -150,12 +172,14 @@ public sealed partial class Redaction(Pseudonyms pseudonyms) : IJournalRewriter
         if (replace == Replace.Nothing)
             return token;
         if (match.Groups["id"].Success)
-            return replace == Replace.Unknown ? token : RedactId(token);
-        var word = _replacements.ContainsKey(token) ? token : token.TrimEnd('.');
-        if (replace == Replace.UnknownAndNames && _replacements.TryGetValue(word, out var replacement))
+            return replace == Replace.UnknownAndNames ? RedactId(token) : token;
+        var word = _names.Replacements.ContainsKey(token) ? token : token.TrimEnd('.');
+        if (replace == Replace.UnknownAndNames && _names.Replacements.TryGetValue(word, out var replacement))
             return replacement + token[word.Length..];
-        return (Vocabulary.Covers(word) ? word : pseudonyms.MapName(GenericKind, word)) + token[word.Length..];
-    });
+        var isKnown = replace == Replace.Unknown ? Vocabulary.Covers(word) : Vocabulary.Prints(word);
+        var isKept = isKnown && !(replace == Replace.UnknownAndNames && _names.IsNameAt(text, match.Index, word));
+        return (isKept ? word : pseudonyms.MapName(KnownNames.GenericKind, word)) + token[word.Length..];
+    }
 
     private string RedactVtep(Match match) =>
         $"{pseudonyms.MapAddress(IpAddress.V4(uint.Parse(match.Value, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture))).Bits:x}";
@@ -189,6 +213,10 @@ public sealed partial class Redaction(Pseudonyms pseudonyms) : IJournalRewriter
     [GeneratedRegex("(?<=load:0x)[0-9a-f]{1,8}(?=->NXM_NX_TUN_IPV4_DST)")]
     private static partial Regex LoadedVtep();
 
+    /// <summary>Matches all but the first digit of an endpoint's number in a flow. It is a hash of the address, which is short enough to be guessed.</summary>
+    [GeneratedRegex("(?<=reg9=0x[89a-f])[0-9a-f]{7}|(?<=set_field:0x[89a-f])[0-9a-f]{7}(?=->reg9)")]
+    private static partial Regex EndpointNumber();
+
     [GeneratedRegex(@"   at (Fabric|Akka|System|Microsoft)\.[\w.<>`|+,\[\]]+\([\w `&*,\[\]]*\)", RegexOptions.ExplicitCapture)]
     private static partial Regex StackFrame();
 
@@ -199,9 +227,9 @@ public sealed partial class Redaction(Pseudonyms pseudonyms) : IJournalRewriter
     // A run of 12 or more hexadecimal digits is an id, except a version's commit and the name of a pod's host interface, which journals keep.
     // Shorter ids are known from the streams' names.
     [GeneratedRegex("""
-        (?:(?<![0-9a-fA-F:])|(?<=[g-zG-Z_][A-Za-z]*:))(?<mac>([0-9a-f]{2}:){5}[0-9a-f]{2})(?!:?[0-9a-fA-F])
+        (?:(?<![0-9a-fA-F:])|(?<=[g-zG-Z_][A-Za-z]*:))(?<mac>([0-9a-fA-F]{2}:){5}[0-9a-fA-F]{2})(?!:?[0-9a-fA-F])
         |(?<![0-9.])(?<ip>[0-9]+\.[0-9]+\.[0-9]+\.[0-9]+(/[0-9]+(?![0-9]|\.[0-9]))?)
-        |(?:(?<![0-9a-fA-F:.])|(?<=[g-zG-Z_][A-Za-z]*:))(?<ip>[0-9a-f]{0,4}:[0-9a-f]{0,4}:[0-9a-f:.]*(/[0-9]+)?)(?![0-9a-fA-F:])
+        |(?:(?<![0-9a-fA-F:.])|(?<=[g-zG-Z_][A-Za-z]*:))(?<ip>[0-9a-fA-F]{0,4}:[0-9a-fA-F]{0,4}:[0-9a-fA-F:.]*(/[0-9]+)?)(?![0-9a-fA-F:])
         |(?<id>(?<![0-9A-Za-z]|[0-9]\.[0-9]+\+)(?!fab[0-9a-f]{12}\b)[0-9a-f]{12,}(?![0-9A-Za-z]))
         |(?<name>[0-9\p{L}][0-9\p{L}.-]*)
         """, RegexOptions.IgnorePatternWhitespace | RegexOptions.ExplicitCapture)]

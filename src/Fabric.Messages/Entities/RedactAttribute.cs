@@ -2,8 +2,8 @@ namespace Fabric.Messages;
 
 /// <summary>Classifies a stored string, so that redaction gives it the same pseudonym everywhere.</summary>
 /// <remarks>
-/// Only plain strings need the attribute: values such as <see cref="NodeName"/> and <see cref="IpAddress"/> are recognized by their type. In an
-/// unmarked string, redaction keeps only Fabric's own vocabulary, so a missing attribute leaks nothing.
+/// Only plain strings need the attribute: values such as <see cref="NodeName"/> and <see cref="IpAddress"/> are recognized by their type. An
+/// unmarked string of one lower-case word counts as a name, and a longer one as free text. So a missing attribute leaks nothing.
 /// </remarks>
 /// <param name="values">The classification of a string, or of the strings in a collection.</param>
 [AttributeUsage(AttributeTargets.Property | AttributeTargets.Struct | AttributeTargets.Class)]
@@ -24,7 +24,7 @@ public enum Sensitive
     /// <summary>Harmless, and kept as it is.</summary>
     No,
 
-    /// <summary>Usually a keyword of Fabric. It is never replaced by the pseudonym of a pod with the same name.</summary>
+    /// <summary>A keyword, and no name that a user chooses. It is never replaced by the pseudonym of a pod with the same name.</summary>
     Identifier,
 
     /// <summary>A sentence that may name Kubernetes objects by kind, namespace and name.</summary>
@@ -39,6 +39,12 @@ public enum Sensitive
 
     /// <summary>NAME or NAMESPACE/NAME.</summary>
     Service,
+
+    /// <summary>The name of any other object, or of a device.</summary>
+    Name,
+
+    /// <summary>A port's number or name.</summary>
+    Port,
 
     Network,
     Uid,

@@ -14,7 +14,7 @@ public abstract record BridgeEvent : IEvent
 
     /// <summary>The bridge's desired configuration, from which everything on the bridge follows.</summary>
     /// <param name="ServiceCidrs">The Service CIDRs, whose addresses the host translates; null if unknown.</param>
-    public sealed record BridgeConfigured([property: Redact(Sensitive.Identifier)] string Bridge, [property: Redact(Sensitive.Identifier)] string DatapathType,
+    public sealed record BridgeConfigured([property: Redact(Sensitive.Name)] string Bridge, [property: Redact(Sensitive.Identifier)] string DatapathType,
         int PipelineVersion, InterfaceName Gateway,
         MacAddress GatewayMac, OfPort GatewayOfPort, InterfaceName TunnelPort, OfPort TunnelOfPort, OverlayKind Overlay,
         int OverlayPort, Vni Vni, int MtuBytes, int ConntrackZone, ImmutableArray<Cidr> ClusterCidrs, ImmutableArray<Cidr> PodCidrs,

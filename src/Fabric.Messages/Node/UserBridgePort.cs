@@ -18,7 +18,7 @@ namespace Fabric.Messages;
 /// <param name="Function">The pod's SR-IOV virtual function, whose representor is the port's device; null for a veth pair.</param>
 public sealed record UserBridgePort(
     string Database,
-    [property: Redact(Sensitive.Identifier)] string Bridge,
+    [property: Redact(Sensitive.Name)] string Bridge,
     bool IsUserspace,
     [property: Redact(Sensitive.Identifier)] string VlanMode,
     int? Tag,

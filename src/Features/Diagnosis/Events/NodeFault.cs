@@ -57,7 +57,7 @@ public sealed record ListenerScan(DateTimeOffset At, IpAddress Pod, ImmutableArr
 /// <summary>The host's route to an address, shortly after attempts to it have failed.</summary>
 /// <param name="Device">Null if there is no route.</param>
 /// <param name="Source">The host's own address on that route.</param>
-public sealed record RouteScan(DateTimeOffset At, IpAddress Target, [property: Redact(Sensitive.Identifier)] string? Device = null,
+public sealed record RouteScan(DateTimeOffset At, IpAddress Target, [property: Redact(Sensitive.Name)] string? Device = null,
     IpAddress? Gateway = null, IpAddress? Source = null, bool IsLinkDown = false, bool IsBridge = false);
 
 public readonly record struct Listener(ushort Port, ListenerScope Scope);

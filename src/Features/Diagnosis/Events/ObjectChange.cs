@@ -17,7 +17,7 @@ public sealed record ObjectChange(DateTimeOffset At, [property: Redact(Sensitive
 
 /// <param name="Path">As in <c>spec.ingress[0].ports</c>.</param>
 /// <param name="Before">In YAML's flow style; null if the field was not set.</param>
-public sealed record FieldChange(string Path, string? Before = null, string? After = null)
+public sealed record FieldChange([property: Redact(Sensitive.Identifier)] string Path, string? Before = null, string? After = null)
 {
     public override string ToString() => $"{Path}: {Before ?? "(not set)"} → {After ?? "(removed)"}";
 }

@@ -30,7 +30,7 @@ public sealed record PodRecord(DateTimeOffset At, [property: Redact(Sensitive.Na
     [Redact(Sensitive.Identifier)]
     public string? DnsPolicy { get; init; }
 
-    [Redact(Sensitive.Identifier)]
+    [Redact(Sensitive.Name)]
     public string? RuntimeClass { get; init; }
 
     [JsonIgnore]

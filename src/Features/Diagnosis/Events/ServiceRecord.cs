@@ -21,8 +21,8 @@ public sealed record ServiceRecord(
 }
 
 /// <summary>A port of a Service or an EndpointSlice. They are matched by name and protocol.</summary>
-public sealed record PortRecord([property: Redact(Sensitive.Identifier)] string Name, byte Protocol, ushort Port, ushort NodePort = 0,
-    [property: Redact(Sensitive.Identifier)] string? TargetPort = null);
+public sealed record PortRecord([property: Redact(Sensitive.Port)] string Name, byte Protocol, ushort Port, ushort NodePort = 0,
+    [property: Redact(Sensitive.Port)] string? TargetPort = null);
 
 /// <summary>An EndpointSlice.</summary>
 public sealed record SliceRecord(

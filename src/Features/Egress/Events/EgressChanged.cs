@@ -83,7 +83,7 @@ public sealed record EgressChangeCause(
 /// <summary>Where the traffic of the pods that an EgressAddress selects leaves the cluster.</summary>
 /// <param name="Name">The object's name.</param>
 /// <param name="EgressIps">The egress IPs and their nodes, at most one per IP family. Its pods' egress traffic of another family is dropped.</param>
-public sealed record EgressPath(EgressNumber Number, [property: Redact(Sensitive.Identifier)] string Name,
+public sealed record EgressPath(EgressNumber Number, [property: Redact(Sensitive.Name)] string Name,
     [property: JsonPropertyName("exits")] ImmutableArray<EgressIpAssignment> EgressIps)
 {
     /// <summary>The kind of <see cref="Owner"/>.</summary>

@@ -17,14 +17,14 @@ public abstract record EgressEvent : IEvent
     /// <param name="Uid">Distinguishes objects with the same name, which also get different numbers.</param>
     /// <param name="Pods">The selected pods, in the format of a policy's pod set: <c>pods app=web in namespaces team=a</c>.</param>
     /// <param name="Since">When it got its number. If two objects select a pod, the older one wins.</param>
-    public sealed record EgressSet(EgressNumber Number, [property: Redact(Sensitive.Identifier)] string Name, [property: Redact(Sensitive.Uid)] string Uid,
+    public sealed record EgressSet(EgressNumber Number, [property: Redact(Sensitive.Name)] string Name, [property: Redact(Sensitive.Uid)] string Uid,
         [property: Redact(Sensitive.Selector)] string Pods, DateTimeOffset Since) : EgressEvent
     {
         public override string Describe() => $"EgressAddress {Name} has number {Number} and selects {Pods}";
     }
 
     /// <summary>The object's pods use their nodes' addresses again. Its number is quarantined, because packets that carry it may still be in flight.</summary>
-    public sealed record EgressRemoved(EgressNumber Number, [property: Redact(Sensitive.Identifier)] string Name, string Reason, DateTimeOffset At)
+    public sealed record EgressRemoved(EgressNumber Number, [property: Redact(Sensitive.Name)] string Name, string Reason, DateTimeOffset At)
         : EgressEvent
     {
         public override string Describe() => $"EgressAddress {Name} no longer selects pods: {Reason}";

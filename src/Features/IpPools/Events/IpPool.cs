@@ -26,7 +26,7 @@ public sealed record PoolSelection(
 
 /// <summary>A valid PodIPPool.</summary>
 public sealed record IpPool(
-    [property: Redact(Sensitive.Identifier)] string Name, PoolAllocation Allocation,
+    [property: Redact(Sensitive.Name)] string Name, PoolAllocation Allocation,
     ImmutableArray<NetworkSubnet> Subnets, PoolSelection Selection, bool Masquerade)
 {
     /// <summary>The pool's IP families: false for IPv4, which comes first, and true for IPv6.</summary>

@@ -19,12 +19,12 @@ public abstract record IpPoolEvent : IEvent
         public override string Describe() => $"{Pool} set";
     }
 
-    public sealed record PoolRemoved([property: Redact(Sensitive.Identifier)] string Pool) : IpPoolEvent
+    public sealed record PoolRemoved([property: Redact(Sensitive.Name)] string Pool) : IpPoolEvent
     {
         public override string Describe() => $"PodIPPool {Pool} removed";
     }
 
-    public sealed record BlockTaken([property: Redact(Sensitive.Identifier)] string Pool, Cidr Block, NodeRef Node) : IpPoolEvent
+    public sealed record BlockTaken([property: Redact(Sensitive.Name)] string Pool, Cidr Block, NodeRef Node) : IpPoolEvent
     {
         public override string Describe() => $"node {Node.Node} took {Block} of PodIPPool {Pool}";
     }
@@ -42,7 +42,7 @@ public abstract record IpPoolEvent : IEvent
 
     /// <summary>Also written when a claim gets another owner or IP family.</summary>
     /// <param name="Owner">Null if a user created the claim.</param>
-    public sealed record ClaimReserved([property: Redact(Sensitive.PodKey)] string Claim, [property: Redact(Sensitive.Identifier)] string Pool,
+    public sealed record ClaimReserved([property: Redact(Sensitive.PodKey)] string Claim, [property: Redact(Sensitive.Name)] string Pool,
         ImmutableArray<IpAddress> Addresses, ClaimOwner? Owner = null) : IpPoolEvent
     {
         public override string Describe() => $"PodIPClaim {Claim} got {string.Join(", ", Addresses)} of PodIPPool {Pool}";

@@ -8,7 +8,7 @@ namespace Fabric.IpPools;
 /// <summary>A change of the pools, or of the nodes that their blocks and fixed addresses are routed to, as one node has applied it.</summary>
 /// <param name="Pools">New and changed pools.</param>
 /// <param name="Withdrawn">Applied before <paramref name="Routed"/>.</param>
-public sealed record IpPoolsChanged(ImmutableArray<IpPool> Pools, [property: Redact(Sensitive.Identifier)] ImmutableArray<string> RemovedPools,
+public sealed record IpPoolsChanged(ImmutableArray<IpPool> Pools, [property: Redact(Sensitive.Name)] ImmutableArray<string> RemovedPools,
     ImmutableArray<RoutedPrefix> Routed, ImmutableArray<RoutedPrefix> Withdrawn) : FeatureEvent, IInterningEvent, IRoutedPrefixEvent, IBatchEvent
 {
     public const string StreamKind = "node-ip-pools";

@@ -5,8 +5,8 @@ namespace Fabric.Policy;
 /// <summary>The object that a rule comes from.</summary>
 /// <param name="Kind">One of <see cref="PolicyKinds.All"/>.</param>
 /// <param name="Namespace">Null: the kind is cluster-scoped.</param>
-public sealed record PolicyRef([property: Redact(Sensitive.Identifier)] string Kind, [property: Redact(Sensitive.Namespace)] string? Namespace, string Name)
-    : IComparable<PolicyRef>
+public sealed record PolicyRef([property: Redact(Sensitive.Identifier)] string Kind, [property: Redact(Sensitive.Namespace)] string? Namespace,
+    [property: Redact(Sensitive.Name)] string Name) : IComparable<PolicyRef>
 {
     /// <summary>The order of <see cref="ToString"/>. Most comparisons are within one namespace, and need no text to be built.</summary>
     public int CompareTo(PolicyRef? other) => other is not null && Kind == other.Kind && Namespace == other.Namespace

@@ -21,7 +21,7 @@ public sealed record ServiceFrontend(
     uint Id,
     [property: Redact(Sensitive.Namespace)] string Namespace,
     [property: Redact(Sensitive.Service)] string Name,
-    [property: Redact(Sensitive.Identifier)] string PortName,
+    [property: Redact(Sensitive.Port)] string PortName,
     byte Protocol,
     ushort Port,
     ImmutableArray<ServiceAddress> Addresses,

@@ -6,7 +6,7 @@ namespace Fabric.Services;
 
 /// <summary>The zones and nodes whose clients should prefer an endpoint. Its JSON is a storage format.</summary>
 public sealed record TopologyHints(
-    [property: Redact(Sensitive.Identifier)] ImmutableArray<string> Zones, [property: Redact(Sensitive.Node)] ImmutableArray<string> Nodes)
+    [property: Redact(Sensitive.Name)] ImmutableArray<string> Zones, [property: Redact(Sensitive.Node)] ImmutableArray<string> Nodes)
 {
     public const string ZoneLabel = "topology.kubernetes.io/zone";
 
