@@ -120,7 +120,8 @@ internal sealed partial class ClusterCollector(Kubectl kubectl, SupportBundle bu
         if (node.IsKubeletUnresponsive)
             throw new CommandException(ExitCode.Unreachable, "its kubelet has stopped reporting");
         var archive = Path.Combine(bundle.ScratchFolder, $"{node.Name}.tar.gz");
-        string[] collect = ["fabric", SupportBundleCommand.Name, "-", "--local", $"--since={since:O}"];
+        // All nodes are redacted together later, so that they get the same pseudonyms.
+        string[] collect = ["fabric", SupportBundleCommand.Name, "-", "--local", "--redact=false", $"--since={since:O}"];
         try
         {
             await ExecDownload.RetryAsync(archive, () => kubectl.SaveAsync(node.AgentExecArgs(collect), archive, cancellationToken));

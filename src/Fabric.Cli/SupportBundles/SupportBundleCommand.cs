@@ -33,7 +33,10 @@ internal sealed class SupportBundleCommand(CommonOptions common, Kubectl kubectl
 
     private readonly Option<bool> _local = new("--local") { Description = "Collect from this machine only, without kubectl" };
 
-    private readonly Option<bool> _redact = new("--redact") { Description = "Replace names and addresses in all files, as fabric journal export does" };
+    private readonly Option<bool> _redact = new("--redact")
+    {
+        Description = "Replace names and addresses in all files with pseudonyms; --redact=false keeps them", DefaultValueFactory = _ => true,
+    };
 
     private readonly Option<string?> _key =
         new("--redact-key") { Description = "Bundles with the same key have the same replacements. Keep the key secret", HelpName = "TEXT" };
@@ -61,6 +64,8 @@ internal sealed class SupportBundleCommand(CommonOptions common, Kubectl kubectl
         var file = parsed.GetValue(_file) ?? $"fabric-support-{now:yyyyMMdd'T'HHmmss'Z'}.tar.gz";
         if (file != StandardOutput && (Path.Exists(file) || !Directory.Exists(Path.GetDirectoryName(Path.GetFullPath(file)))))
             throw new CommandException(ExitCode.Usage, $"{file} already exists, or its folder does not: name another file");
+        if (!parsed.GetValue(_redact) && parsed.GetValue(_key) is not null)
+            throw new CommandException(ExitCode.Usage, "--redact-key has no effect with --redact=false: omit one of them");
         using var bundle = new SupportBundle();
         var isComplete = true;
         if (parsed.GetValue(_local))
@@ -73,7 +78,7 @@ internal sealed class SupportBundleCommand(CommonOptions common, Kubectl kubectl
         {
             isComplete = await new ClusterCollector(kubectl, bundle, since, cancellationToken).CollectAsync(common.GetNodeNames(parsed, _nodes));
         }
-        var redaction = parsed.GetValue(_redact) || parsed.GetValue(_key) is not null ? Redaction.WithKey(parsed.GetValue(_key)) : null;
+        var redaction = parsed.GetValue(_redact) ? Redaction.WithKey(parsed.GetValue(_key)) : null;
         bundle.WriteMissing();
         if (redaction is not null)
             await new BundleRedactor(bundle, redaction).RunAsync(cancellationToken);
@@ -96,7 +101,7 @@ internal sealed class SupportBundleCommand(CommonOptions common, Kubectl kubectl
         foreach (var missing in result.Missing)
             output.Write($"missing: {missing}\n");
         output.Write(
-            $"{result.Bundle}: {result.Nodes} {(result.Nodes == 1 ? "node" : "nodes")}{(result.IsRedacted ? ", redacted" : "")}, "
+            $"{result.Bundle}: {result.Nodes} {(result.Nodes == 1 ? "node" : "nodes")}{(result.IsRedacted ? ", redacted" : ", not redacted")}, "
             + $"{Humanize.Bytes(result.SizeBytes)}\n");
         output.Write($"to open it: fabric ui --journal {result.Bundle}\n");
     }

@@ -137,7 +137,7 @@ public sealed partial class CheckTests(CheckLab lab) : IClassFixture<CheckLab>
             kubectl delete pod -n fabric-system -l app.kubernetes.io/name=fabric-node --field-selector spec.nodeName=node2
             until kubectl logs -n fabric-system -l app.kubernetes.io/name=fabric-node -c fabric-node 2>&1 | grep -q FABRIC_VNI; do sleep 1; done
             """);
-        var files = _manual.Shell("kubectl fabric support-bundle plain.tar.gz >&2; tar -tzf plain.tar.gz");
+        var files = _manual.Shell("kubectl fabric support-bundle plain.tar.gz --redact=false >&2; tar -tzf plain.tar.gz");
         foreach (var file in (string[])["journal.fabric-journal.gz", "flows.txt", "network.txt", "nftables.txt", "fabric-node.log"])
             Assert.All(lab.Nodes, node => Assert.Contains($"nodes/{node.Name}/{file}\n", files, StringComparison.Ordinal));
         Assert.Contains("cluster/services.json", files, StringComparison.Ordinal);
