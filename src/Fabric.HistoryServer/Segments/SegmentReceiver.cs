@@ -12,13 +12,17 @@ internal sealed class SegmentReceiver(IObjectStore store, SegmentCatalog catalog
 
     public async Task<UploadPosition> ReadPositionAsync(NodeName node, CancellationToken cancellationToken)
     {
+        var cutoff = retention.CutoffOf(node);
         if (await catalog.FindLastAsync(node, cancellationToken) is not { } id)
-            return new UploadPosition(null, retention.Cutoff);
+            return new UploadPosition(null, cutoff);
         var (exists, last) = await catalog.ReadHeaderAsync(id, cancellationToken);
         if (!exists)
             throw new ArchiveException(HttpStatusCode.Conflict, $"{id.Key} has just been merged");
         // A damaged segment can't be continued, so the agent starts a new series (an unbroken sequence of segments).
-        return new UploadPosition(last, last is null && id.To > retention.Cutoff ? id.To : retention.Cutoff);
+        if (last is null)
+            return new UploadPosition(null, id.To > cutoff ? id.To : cutoff);
+        // Any agent may ask, so omit the node's pods and addresses.
+        return new UploadPosition(last with { Identity = new NodeIdentity(last.Identity.Uid, [], []), InitialTerms = [], AddedTerms = [] }, cutoff);
     }
 
     /// <summary>Stores a segment durably. Idempotent.</summary>
@@ -28,13 +32,13 @@ internal sealed class SegmentReceiver(IObjectStore store, SegmentCatalog catalog
         var id = segment.Id;
         if (id.To - time.GetUtcNow() > MaxClockSkew)
             throw new ArchiveException(HttpStatusCode.BadRequest, $"the clock of {id.Node} is over {MaxClockSkew.TotalMinutes:0} minutes ahead: synchronize it");
-        retention.EnsureWithinLimits(id);
+        retention.EnsureWithinLimits(segment);
         if (id.From > id.Series && !await HasPredecessorAsync(id, cancellationToken))
             throw new ArchiveException(HttpStatusCode.Conflict, $"the segment before {id.Key} is not stored, so the upload must begin earlier");
         // Write the index first: an extra entry only costs a read, but a missing one hides the segment from searches.
         await index.AddAsync(segment.Header, indexAllPods: id.From == id.Series || id.From.UtcDateTime.TimeOfDay == TimeSpan.Zero, cancellationToken);
         await store.PutAsync(id.Key, segment.Bytes, cancellationToken);
-        retention.RecordUpload(id, segment.Bytes.Length);
+        retention.RecordUpload(segment);
     }
 
     /// <summary>Whether the preceding segment is stored. If the storage was emptied or restored from a backup, the node must upload the gap again.</summary>

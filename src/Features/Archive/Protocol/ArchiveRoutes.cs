@@ -24,7 +24,7 @@ public static class ArchiveRoutes
 }
 
 /// <summary>Where a node's next upload begins.</summary>
-/// <param name="Last">Its newest intact segment; null if there is none.</param>
+/// <param name="Last">Its newest intact segment, without pods and addresses; null if there is none.</param>
 /// <param name="AcceptsSince">The retention limit: older data would be deleted immediately.</param>
 public sealed record UploadPosition(SegmentHeader? Last, DateTimeOffset AcceptsSince);
 
