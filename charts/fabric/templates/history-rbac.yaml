@@ -45,7 +45,16 @@ rules:
     resources: [apiservices]
     resourceNames: [v1alpha1.history.fabric.cni.dev]
     verbs: [get, create, patch, delete]
-  # The owner of that object is the Service's address, or this role.
+  # The owner of that object, which Kubernetes deletes when no server renews it. It never gets a certificate.
+  - apiGroups: [certificates.k8s.io]
+    resources: [certificatesigningrequests, certificatesigningrequests/status]
+    resourceNames: [fabric-history-api]
+    verbs: [get, create, patch]
+  - apiGroups: [certificates.k8s.io]
+    resources: [signers]
+    resourceNames: [fabric.cni.dev/history-api]
+    verbs: [sign]
+  # Its own owner is the Service's address, or this role.
   - apiGroups: [networking.k8s.io]
     resources: [ipaddresses]
     verbs: [get]

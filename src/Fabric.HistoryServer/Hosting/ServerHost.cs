@@ -62,7 +62,7 @@ internal static class ServerHost
     }
 
     private static void AddUsers(IServiceCollection services, UserApiOptions users) => services
-        .AddSingleton(users).AddSingleton(users.Limits).AddSingleton<AgentPresence>()
+        .AddSingleton(users).AddSingleton(users.Limits).AddSingleton<AgentPresence>().AddSingleton<ApiServiceLease>()
         .AddSingleton<UserAuthorizer>().AddSingleton<UserQuotas>().AddSingleton<AgentProxy>().AddSingleton<QueryRunner>().AddSingleton<AuditLog>()
         .AddSingleton<UserApi>().AddSingleton<ApiRegistration>().AddHostedService(s => s.GetRequiredService<ApiRegistration>());
 

@@ -12,10 +12,10 @@ namespace Fabric.HistoryServer;
 /// <summary>Keeps the server's APIService registered while something would remove it after the server's death, and reloads the front proxy settings.</summary>
 /// <remarks>
 /// Kubernetes deletes no namespace while an APIService is unavailable. The agents' leader deletes it then, which is why the Helm chart can't manage it. The
-/// server withdraws it when the agents are gone or about to go (docs/decisions/0045-access-for-teams.md).
+/// server withdraws it when the agents are gone or about to go. If both die at once, its lease expires (docs/decisions/0045-access-for-teams.md).
 /// </remarks>
-internal sealed partial class ApiRegistration(
-    IKubernetesApi api, ArchiveTls tls, AgentPresence agents, ServerMetrics metrics, TimeProvider time, ILogger<ApiRegistration> log) : BackgroundService
+internal sealed partial class ApiRegistration(IKubernetesApi api, ArchiveTls tls, AgentPresence agents, ApiServiceLease lease, ServerMetrics metrics,
+    TimeProvider time, ILogger<ApiRegistration> log) : BackgroundService
 {
     /// <summary>Kubernetes waits 5 s before it empties a deleted namespace, which ends the server's credentials.</summary>
     private static readonly TimeSpan s_namespaceInterval = TimeSpan.FromSeconds(2);
@@ -27,7 +27,9 @@ internal sealed partial class ApiRegistration(
 
     private volatile FrontProxy? _frontProxy;
     private DateTimeOffset _nextRegistrationAt, _nextReconcileAt;
-    private bool _hasRegistered;
+
+    /// <summary>The owner with which this replica has last registered.</summary>
+    private OwnerReference? _owner;
 
     /// <summary>Why the last connection to the API's port was refused, if that was after the API was last available.</summary>
     private volatile string? _refusal;
@@ -104,11 +106,12 @@ internal sealed partial class ApiRegistration(
         _frontProxy = await FrontProxy.ReadAsync(api, cancellationToken);
         var caBundle = Convert.ToBase64String(await File.ReadAllBytesAsync(Path.Combine(tls.Folder, "ca.crt"), cancellationToken));
         var service = await ApiServiceObject.FindAsync(api, cancellationToken);
+        var owner = await lease.RenewAsync(cancellationToken);
         // Apply it once in any case, because an earlier version has set another owner.
-        if (service is null ? time.GetUtcNow() >= _nextRegistrationAt : service.Spec?.CaBundle != caBundle || !_hasRegistered)
+        if (service is null ? time.GetUtcNow() >= _nextRegistrationAt : service.Spec?.CaBundle != caBundle || owner != _owner)
         {
-            await RegisterAsync(caBundle, cancellationToken);
-            (_nextRegistrationAt, _hasRegistered) = (time.GetUtcNow() + _backoff.Next(), true);
+            await RegisterAsync(caBundle, owner, cancellationToken);
+            (_nextRegistrationAt, _owner) = (time.GetUtcNow() + _backoff.Next(), owner);
         }
         else if (service?.Available is { Status: "True" })
         {
@@ -131,9 +134,9 @@ internal sealed partial class ApiRegistration(
             : $"the API server must reach port {HistoryApi.Port} of the Service {ArchiveTls.ServerName}: {condition.Message}";
     }
 
-    private async Task RegisterAsync(string caBundle, CancellationToken cancellationToken)
+    private async Task RegisterAsync(string caBundle, OwnerReference owner, CancellationToken cancellationToken)
     {
-        var (owner, name) = (await ApiServiceOwner.FindAsync(api, cancellationToken), ArchiveTls.ServerName);
+        var name = ArchiveTls.ServerName;
         var manifest = $$"""
             apiVersion: {{ApiServiceObject.Resource.ApiVersion}}
             kind: APIService

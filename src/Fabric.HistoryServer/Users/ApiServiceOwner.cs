@@ -4,7 +4,7 @@ using Fabric.Kubernetes;
 
 namespace Fabric.HistoryServer;
 
-/// <summary>Finds an owner for the APIService, so that Kubernetes deletes that even if no part of Fabric runs any more.</summary>
+/// <summary>Finds an owner for the <see cref="ApiServiceLease"/>, so that Kubernetes deletes the APIService at once when Fabric is removed.</summary>
 /// <remarks>
 /// The owner must be cluster-scoped, and the namespace would wait for its own deletion. Since Kubernetes 1.33, a Service's ClusterIP is such an object, and
 /// ends with the Service or its namespace. Before that, the chart's ClusterRole covers at least an uninstall.

@@ -23,7 +23,7 @@ public sealed class KubeletRemovalTests(GuideLab lab) : IClassFixture<GuideLab>
         await lab.PodsAsync("web", "db");
 
         // Without this owner, as before Kubernetes 1.33, the server has to notice the deletion.
-        Assert.Equal("IPAddress", manual.Shell($"kubectl get {ApiService} -o jsonpath={{.metadata.ownerReferences[*].kind}}").Trim());
+        Assert.Equal("IPAddress", manual.Shell("kubectl get csr/fabric-history-api -o jsonpath={.metadata.ownerReferences[*].kind}").Trim());
         manual.Shell($$"""kubectl patch {{ApiService}} --type merge --patch '{"metadata": {"ownerReferences": null} }'""");
         manual.Shell("kubectl delete namespace fabric-system --timeout=3m");
         manual.Shell("kubectl delete daemonset web --cascade=foreground --timeout=2m");
