@@ -30,7 +30,7 @@ for template in configmap daemonset; do render overlays/etcd-store "$template.ya
 for template in daemonset ovs; do render overlays/ovs-in-pod "$template.yaml" --set ovs.enabled=true; done
 for template in configmap ovs; do render overlays/kind "$template.yaml" --values values/kind.yaml; done
 render . uninstall.yaml --set uninstall.enabled=true
-render . admission-policy.yaml --set admissionPolicy.enabled=true
+for folder in base .; do render "$folder" admission-policy.yaml --set admissionPolicy.enabled=true; done
 render . flow-control.yaml --set flowControl.enabled=true
 render . ovn4nfv.yaml --set crds.ovn4nfv=true
 

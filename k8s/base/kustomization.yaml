@@ -16,6 +16,7 @@ resources:
   - crds/journalsegments.yaml
   - crds/journalsnapshots.yaml
   - rbac.yaml
+  - admission-policy.yaml
   - policy-roles.yaml
   - secret.yaml
   - configmap.yaml

@@ -59,15 +59,29 @@
 n.all(k, {{ .except }} || k in o && n[k] == o[k]) && o.all(k, {{ .except }} || k in n)))
 {{- end }}
 
-{{/* The part of a ValidatingAdmissionPolicy that limits it to the agents' updates of these core resources. */}}
-{{- define "fabric.agentUpdates" -}}
+{{/* A CEL expression: an update changes only these .finalizers, this .annotation, and these other .fields of the metadata. */}}
+{{- define "fabric.onlyFinalizer" -}}
+{{- $fields := concat (list "managedFields" "resourceVersion" "finalizers" "annotations") (.fields | default list) -}}
+object.?spec == oldObject.?spec
+&& {{ include "fabric.unchanged" (dict "path" "metadata" "except" (printf "k in %s" (toJson $fields))) }}
+&& {{ include "fabric.unchanged" (dict "path" "metadata.?annotations" "except" (printf "k == %q" (.annotation | default ""))) }}
+&& object.metadata.?finalizers.orValue([]).filter(f, !(f in {{ toJson .finalizers }}))
+  == oldObject.metadata.?finalizers.orValue([]).filter(f, !(f in {{ toJson .finalizers }}))
+{{- end }}
+
+{{/* The part of a ValidatingAdmissionPolicy that limits it to the agents' .operations (by default updates) on these .resources of these .groups. */}}
+{{- define "fabric.agentWrites" -}}
 failurePolicy: Fail
 matchConstraints:
   matchPolicy: Equivalent
   namespaceSelector: {}
   objectSelector: {}
   resourceRules:
-    - {apiGroups: [""], apiVersions: [v1], operations: [UPDATE], resources: {{ toJson . }}, scope: "*"}
+    - apiGroups: {{ toJson (.groups | default (list "")) }}
+      apiVersions: ["*"]
+      operations: {{ toJson (.operations | default (list "UPDATE")) }}
+      resources: {{ toJson .resources }}
+      scope: "*"
 matchConditions:
   - name: is-agent
     expression: request.userInfo.username == 'system:serviceaccount:fabric-system:fabric-node'
