@@ -79,17 +79,9 @@ public sealed class LabApi : IDisposable
         return _real?.WriteKubeconfig(user, credentials) ?? Write(user, Url, credentials);
     }
 
-    /// <summary>Applies a manifest of k8s/, and returns the path of a kubeconfig with the permissions that it gives the agents.</summary>
-    /// <remarks>The in-memory server has no RBAC, so there the agents may do everything.</remarks>
-    public string Install(string manifestFile)
-    {
-        const string Account = "fabric-node";
-        if (_real is null)
-            return KubeconfigFor(Account);
-        _real.Kubectl("apply", "--server-side", "-f", manifestFile);
-        var token = _real.Kubectl("create", "token", Account, "--namespace=fabric-system", "--duration=24h").Trim();
-        return _real.WriteKubeconfig(Account, $$"""{"token": "{{token}}"}""");
-    }
+    /// <inheritdoc cref="LabKubernetes.AgentKubeconfig"/>
+    /// <remarks>The in-memory server has neither RBAC nor admission policies, so there the agents may do everything.</remarks>
+    public string AgentKubeconfig(string node) => _real?.AgentKubeconfig(node) ?? KubeconfigFor($"agent-{node}");
 
     /// <summary>A bearer token with which everything may be done until it is revoked.</summary>
     public string IssueToken()

@@ -19,7 +19,8 @@ internal static class LabCommandLine
     {
         var services = new Option<string>("--service-cidr") { Description = "As the agents' option", Required = true };
         var command = new Command("lab", "Run a command beside an API with Fabric's manifests applied: kube-apiserver if KUBEBUILDER_ASSETS has one. "
-            + "LAB_AGENT_KUBECONFIG and LAB_ADMIN_KUBECONFIG tell the command how to reach it.") { s_address, services, s_command };
+            + "LAB_AGENT_KUBECONFIG and LAB_ADMIN_KUBECONFIG tell the command how to reach it. In the first file, replace NODE_NAME.")
+        { s_address, services, s_command };
         command.SetAction((parsed, cancellationToken) =>
             RunAsync(parsed.GetRequiredValue(s_address), parsed.GetRequiredValue(services), parsed.GetRequiredValue(s_command), cancellationToken));
         return command;
@@ -45,7 +46,8 @@ internal static class LabCommandLine
         api.Apply(await File.ReadAllTextAsync(Path.Combine(manifests, "ovn4nfv.yaml"), cancellationToken));
         await using var relay = new LabRelay(LabNamespace.Current, IPAddress.Parse(address), api.Port, api.Port);
 
-        var agents = api.Install(Path.Combine(manifests, "fabric.yaml"));
+        api.Real?.Kubectl("apply", "--server-side", "-f", Path.Combine(manifests, "fabric.yaml"));
+        var agents = api.AgentKubeconfig("NODE_NAME");
         var tokenFile = Path.ChangeExtension(api.AdminKubeconfig, "token");
         await File.WriteAllTextAsync(tokenFile, api.IssueToken(), cancellationToken);
         var variables = new Dictionary<string, string> { ["LAB_AGENT_KUBECONFIG"] = agents, ["LAB_ADMIN_KUBECONFIG"] = api.KubeconfigFor("tests", tokenFile) };

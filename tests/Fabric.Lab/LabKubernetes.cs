@@ -32,6 +32,7 @@ public sealed partial class LabKubernetes : IDisposable
             _adminToken = RandomNumberGenerator.GetHexString(48);
         Folder = Path.Combine(Path.GetTempPath(), LabCleanup.UniqueName("kubernetes"));
         Directory.CreateDirectory(Folder);
+        _auditLog = Path.Combine(Folder, "agents-audit.log");
         _cleanup = LabCleanup.Register(Remove);
         (Port, _etcdPort, _etcdPeerPort) = (_ports[0].Number, _ports[1].Number, _ports[2].Number);
         _authority = new LabAuthority(Folder);
@@ -51,6 +52,7 @@ public sealed partial class LabKubernetes : IDisposable
         (Port, Url, _serviceCidrs, _remote) = (url.Port, url.GetLeftPart(UriPartial.Authority), "", remote);
         Folder = Directory.CreateDirectory(Path.Combine(Path.GetTempPath(), LabCleanup.UniqueName("kubernetes"))).FullName;
         _cleanup = LabCleanup.Register(Remove);
+        _auditLog = Path.Combine(folder, "agents-audit.log");
         foreach (var file in Directory.GetFiles(folder, "ca.*"))
             File.Copy(file, Path.Combine(Folder, Path.GetFileName(file)));
         _authority = new LabAuthority(Folder);
@@ -276,7 +278,7 @@ public sealed partial class LabKubernetes : IDisposable
         .. _hasControllers
             ? ["--authorization-mode=Node,RBAC", "--enable-admission-plugins=NodeRestriction", .. ForKubelets()]
             : (string[])["--authorization-mode=RBAC", "--disable-admission-plugins=ServiceAccount"],
-        "--endpoint-reconciler-type=none", "--allow-privileged=true", $"--cert-dir={Folder}", .. Arguments,
+        "--endpoint-reconciler-type=none", "--allow-privileged=true", $"--cert-dir={Folder}", .. AuditArguments(), .. Arguments,
     ]);
 
     private Process Launch(string name, List<string> command)

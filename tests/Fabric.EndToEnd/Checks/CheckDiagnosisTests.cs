@@ -8,7 +8,7 @@ namespace Fabric.EndToEnd;
 [Trait("Tier", "all")]
 public sealed class CheckDiagnosisTests(GuideLab lab) : IClassFixture<GuideLab>
 {
-    private const string ClusterPolicy = """
+    internal const string ClusterPolicy = """
         apiVersion: apiextensions.k8s.io/v1
         kind: CustomResourceDefinition
         metadata: {name: clusternetworkpolicies.policy.networking.k8s.io, annotations: {api-approved.kubernetes.io: unapproved}}

@@ -91,6 +91,11 @@ public abstract class EndToEndLab(int nodeCount, params (string Name, string Val
     {
     }
 
+    /// <summary>Asserts what must hold after every test.</summary>
+    protected virtual void Verify()
+    {
+    }
+
     /// <summary>Restores the nodes and runs a test's body; its failure tells what the agents logged meanwhile.</summary>
     public async Task TestAsync(Func<Task> body)
     {
@@ -100,6 +105,7 @@ public abstract class EndToEndLab(int nodeCount, params (string Name, string Val
         {
             await Task.WhenAll(_baselines.Select(b => b.RestoreAsync()));
             await body();
+            Verify();
         }
         catch (Exception e) when (e is not SkipException)
         {

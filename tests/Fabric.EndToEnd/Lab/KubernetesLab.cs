@@ -8,6 +8,7 @@ using Fabric.Lab;
 namespace Fabric.EndToEnd;
 
 /// <summary>Nodes of a Kubernetes cluster: an API server that they reach over their underlay, and a Node object for each.</summary>
+/// <remarks>With kube-apiserver, each agent has its node's identity and the chart's roles. A write that the admission policies refuse fails the test.</remarks>
 /// <param name="isStore">Whether the cluster's journal and leases are in the API too.</param>
 public abstract class KubernetesLab(int nodeCount, bool isStore, params (string Name, string Value)[] options)
     : EndToEndLab(nodeCount, [("lease-duration", "3s"), .. options])
@@ -17,8 +18,10 @@ public abstract class KubernetesLab(int nodeCount, bool isStore, params (string 
     protected const string ServerAddress = "10.90.0.210";
 
     private readonly string? _serviceCidrs = options.FirstOrDefault(o => o.Name == "service-cidr").Value;
+    private readonly string _startupTaint = options.FirstOrDefault(o => o.Name == "startup-taint").Value ?? "";
     private LabApi? _server;
     private LabRelay? _relay;
+    private int _reportedRefusals;
 
     /// <summary>The API as an administrator has it.</summary>
     public IKubernetesApi Api => Server.Admin;
@@ -27,6 +30,8 @@ public abstract class KubernetesLab(int nodeCount, bool isStore, params (string 
 
     /// <summary>The nodes' way to the API server.</summary>
     public LabRelay Way => _relay!;
+
+    protected override string? Missing => base.Missing ?? (LabKubernetes.Missing is null ? HelmTool.Missing : null);
 
     /// <summary>What the cluster's allocator gives a node.</summary>
     public static string PodCidrOf(EndToEndNode node) => string.Create(CultureInfo.InvariantCulture, $"10.244.{100 + node.Lab.Index}.0/24");
@@ -74,11 +79,13 @@ public abstract class KubernetesLab(int nodeCount, bool isStore, params (string 
     protected virtual IEnumerable<string> PodCidrsOf(EndToEndNode node) => [PodCidrOf(node)];
 
     /// <summary>The path of the kubeconfig with which a node's agent reaches the API.</summary>
-    protected virtual string KubeconfigOf(EndToEndNode node, string user) => Server.KubeconfigFor(user);
+    protected virtual string KubeconfigOf(EndToEndNode node, string user) => Server.AgentKubeconfig(node.Lab.Name);
 
     protected override void StartStore(LabUnderlay underlay)
     {
         _server = LabApi.Start(ServerAddress, Path.Combine(AppContext.BaseDirectory, "crds"), serviceCidrs: _serviceCidrs);
+        _server.Real?.Apply(HelmTool.Run($"options: {{startup-taint: '{_startupTaint}'}}\nbgp: {{passwordSecrets: [bgp]}}",
+            "template", HelmTool.Chart, "--namespace=fabric-system", "--show-only=templates/rbac.yaml", "--show-only=templates/admission-policy.yaml"));
         underlay.Namespace.Ip("address", "add", $"{ServerAddress}/24", "dev", LabUnderlay.Device);
         _relay = new LabRelay(underlay.Namespace, IPAddress.Parse(ServerAddress), _server.Port, _server.Endpoint);
     }
@@ -89,6 +96,13 @@ public abstract class KubernetesLab(int nodeCount, bool isStore, params (string 
         node.Options[isStore ? "cluster-store" : "kubernetes"] = isStore ? $"kubernetes:?kubeconfig={kubeconfig}" : kubeconfig;
         node.Options.Remove("underlay-address");
         Task.Run(() => PutNodeAsync(node)).GetAwaiter().GetResult();
+    }
+
+    protected override void Verify()
+    {
+        var refusals = (Server.Real?.RefusedAgentWrites() ?? []).Skip(_reportedRefusals).ToList();
+        _reportedRefusals += refusals.Count;
+        Assert.True(refusals.Count == 0, $"the admission policies refused these writes of agents:\n{string.Join('\n', refusals.Distinct())}");
     }
 
     protected override void StopStore()

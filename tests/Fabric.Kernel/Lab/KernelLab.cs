@@ -142,7 +142,10 @@ public sealed partial class KernelLab : EndToEndLab
 
     protected override void Prepare(EndToEndNode node)
     {
-        node.Options["cluster-store"] = $"kubernetes:?kubeconfig={Environment.GetEnvironmentVariable("LAB_AGENT_KUBECONFIG")}";
+        var template = File.ReadAllText(Environment.GetEnvironmentVariable("LAB_AGENT_KUBECONFIG")!);
+        var kubeconfig = Path.ChangeExtension(node.LogFile, "kubeconfig");
+        File.WriteAllText(kubeconfig, template.Replace("NODE_NAME", node.Lab.Name, StringComparison.Ordinal));
+        node.Options["cluster-store"] = $"kubernetes:?kubeconfig={kubeconfig}";
         node.Options["services"] = node.Lab.Index == 1 ? "all" : "pods";
         // Without rate limits, each ICMP error that a test provokes is sent.
         node.Namespace.Run("sh", "-ec", $"""

@@ -6,14 +6,12 @@ using Fabric.Lab;
 
 namespace Fabric.EndToEnd;
 
-/// <summary>Agents with the permissions of the manifests. The first node translates all connections to Services, and the second its pods'.</summary>
+/// <summary>The first node translates all connections to Services, and the second its pods'.</summary>
 public sealed class TrafficPolicyLab() : KubernetesLab(2, isStore: false,
     ("pod-cidr-source", "kubernetes"), ("service-cidr", "10.96.0.0/12"), ("remoting-address", ""))
 {
     /// <summary>The API server's address, which is not a node's.</summary>
     public const string Outside = ServerAddress;
-
-    private string? _kubeconfig;
 
     public async Task<Pod> AttachAsync(EndToEndNode node, string name, string serviceAccount)
     {
@@ -33,12 +31,9 @@ public sealed class TrafficPolicyLab() : KubernetesLab(2, isStore: false,
         spec: {podSelector: {matchLabels: {app: {{app}} } }, {{spec}} }
         """);
 
-    protected override string KubeconfigOf(EndToEndNode node, string user) =>
-        _kubeconfig ??= Server.Install(Path.Combine(LabCheckout.Root, "k8s", "fabric.yaml"));
-
     protected override void Prepare(EndToEndNode node)
     {
-        node.Options["services"] = _kubeconfig is null ? "all" : "pods";
+        node.Options["services"] = Nodes.Count == 0 ? "all" : "pods";
         base.Prepare(node);
     }
 
