@@ -165,7 +165,7 @@ public sealed partial class SecondaryInterfacesTests
     private static string ChainNetwork(string name, int subnet) => $$"""
         apiVersion: k8s.plugin.opnfv.org/v1alpha1
         kind: Network
-        metadata: {name: {{name}}, namespace: default, labels: {net: {{name}} } }
+        metadata: {name: {{name}}, namespace: default, labels: {net: {{name}} }, annotations: {fabric.cni.dev/namespace-selector: ""} }
         spec:
           cniType : ovn4nfv
           ipv4Subnets: [{subnet: 172.30.{{subnet}}.0/24, name: subnet1, gateway: 172.30.{{subnet}}.1/24, excludeIps: 172.30.{{subnet}}.2}]

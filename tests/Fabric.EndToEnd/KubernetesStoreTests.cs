@@ -4,7 +4,7 @@ using static Fabric.EndToEnd.NodeAdmin;
 
 namespace Fabric.EndToEnd;
 
-public sealed class KubernetesStoreLab() : KubernetesLab(3, isStore: true, ("pod-cidr-source", "kubernetes"));
+public sealed class KubernetesStoreLab() : KubernetesLab(3, isStore: true, ("pod-cidr-source", "kubernetes"), ("static-address-namespaces", "default"));
 
 /// <summary>Agents whose cluster's journal and leases are in the Kubernetes API.</summary>
 [Trait("Tier", "release")]

@@ -278,8 +278,7 @@ public sealed partial class SecondaryInterfacesTests(FurtherInterfacesLab lab) :
     private static IEnumerable<string> DevicesOf(Pod pod) =>
         JsonNode.Parse(pod.Namespace.Ip("-json", "link", "show"))!.AsArray().Select(l => l!["ifname"]!.GetValue<string>()).Order(StringComparer.Ordinal);
 
-    private Task CreateAsync(string network, string subnet) =>
-        NodeAdmin.MustOperateAsync(lab.First, $"{AdminPaths.CreateNetwork}?network={network}&subnet={subnet}");
+    private Task CreateAsync(string network, string subnet) => lab.CreateNetworkAsync(network, $"allowStaticAddresses: true, subnets: [{{cidr: {subnet}}}]");
 
     private async Task<Pod> NewAsync(EndToEndNode node, string name, params (string Key, string Value)[] annotations)
     {
@@ -314,8 +313,9 @@ public sealed partial class SecondaryInterfacesTests(FurtherInterfacesLab lab) :
         }
         foreach (var network in networks)
         {
-            await LabWait.UntilAsync(async () => (await NodeAdmin.OperateAsync(lab.First, $"{AdminPaths.DeleteNetwork}?network={network}")).Status
-                == System.Net.HttpStatusCode.OK, $"{network} is deleted", Long);
+            lab.Server.Delete("networks", network);
+            await LabWait.UntilAsync(
+                async () => (await NodeAdmin.NetworksAsync(lab.First)).Networks.All(n => n.Network.Value != network), $"{network} is deleted", Long);
         }
     }
 }

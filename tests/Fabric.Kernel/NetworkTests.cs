@@ -97,7 +97,7 @@ public sealed class NetworkTests(KernelLab lab)
             apiVersion: fabric.cni.dev/v1alpha1
             kind: Network
             metadata: {name: {{name}} }
-            spec: {subnets: [{cidr: 10.{{subnet}}.0.0/24}, {cidr: 'fd0{{subnet}}::/64'}], routed: {{(isRouted ? "true" : "false")}} }
+            spec: {namespaceSelector: {}, subnets: [{cidr: 10.{{subnet}}.0.0/24}, {cidr: 'fd0{{subnet}}::/64'}], routed: {{(isRouted ? "true" : "false")}} }
             """);
         await Expect.EventuallyAsync(
             $"{name} is ready", async () => $"{(await network.GetAsync())["status"]?["conditions"]?[0]?["reason"]}", reason => reason == "Created");

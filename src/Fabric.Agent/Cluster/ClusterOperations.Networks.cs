@@ -32,6 +32,9 @@ public sealed partial class ClusterOperations
             ? ToFailure(result)
             : new OperationOutcome.Done($"network {network} is deleted");
 
+    public Task<AskResult> ReadNetworkAsync(NetworkName network, CancellationToken cancellationToken) =>
+        AskNetworksAsync(new VirtualNetworks.Command.Read(network), cancellationToken);
+
     /// <summary>Allocates this node's blocks, the parts of the network's subnets that it assigns to its pods.</summary>
     /// <param name="extraIsV6">Requests an extra block: true for IPv6, false for IPv4, null for none.</param>
     /// <param name="mayBeReleasing">Whether an earlier request to release blocks may still be in flight.</param>

@@ -61,6 +61,16 @@ public sealed class NetworkReconciler(
     public static ImmutableArray<PersistenceId> PoolsOf(NetworkEvent.NetworkJoined network) =>
         [.. network.FirstBlocks().Select(b => AddressPool.Id(network.Network.Value, b.IsV6))];
 
+    /// <summary>The cluster's record of a network. Contacts the store only if this node is not in the network, which may then have been recreated.</summary>
+    /// <returns><see cref="VirtualNetworks.Reply.Found"/>, Rejected if there is no such network, or Unavailable.</returns>
+    public async Task<AskResult> ReadAsync(NetworkName network, CancellationToken cancellationToken)
+    {
+        var followed = _follower?.State?.Networks.GetValueOrDefault(network);
+        return followed is not null && followed.Vni == projection.State.Networks.GetValueOrDefault(network)?.Vni
+            ? new AskResult.Replied(new VirtualNetworks.Reply.Found(followed))
+            : await CallStoreAsync((c, t) => c.ReadNetworkAsync(network, t), cancellationToken);
+    }
+
     /// <summary>
     /// Makes the network usable for an attachment, and keeps it so until the returned handle is disposed of. Contacts the cluster store only for a network that
     /// this node is not in, for an address outside its blocks, or when they are full.

@@ -43,7 +43,8 @@ internal static class StateInUse
             var (name, pods) = (joined.Network, state.Ports.Where(p => p.Value.Request?.Virtual?.Network == joined.Network));
             if (Mesh(node, state, name) is not { } mesh)
                 continue;
-            events.Add(new VirtualNetworkEvent.NetworkCreated(name, joined.Vni, IsVniChosen: true, joined.Subnets, joined.IsRouted));
+            // The journal does not say whether the network is restricted, and a guess must not open it.
+            events.Add(new VirtualNetworkEvent.NetworkCreated(name, joined.Vni, IsVniChosen: true, joined.Subnets, joined.IsRouted, IsRestricted: true));
             // A /32 or /128 among a node's CIDRs is a single address that one of its pods has claimed, not a block.
             events.AddRange(mesh.Joined.Values
                 .Select(m => new VirtualNetworkEvent.BlocksAllocated(name, m.Node, m.NodeUid, m.PodCidrs.RemoveAll(c => c.PrefixLength == c.Network.Width)))

@@ -40,6 +40,11 @@ internal sealed class Attacher(
             return (null, CniErrors.InvalidConfiguration("mtu", $"{request.Configuration.MtuBytes}",
                 $"at most {node.MtuBytes}, the fabric's own MTU: larger packets would be lost in the tunnels", request.Correlation));
         }
+        foreach (var step in steps)
+        {
+            if (await step.AdmitAsync(request, sandbox, cancellationToken) is { } refusal)
+                return (null, refusal);
+        }
         NetworkReconciler.NetworkHandle? joined = null;
         if (request.Configuration.VirtualNetwork is { } network)
         {

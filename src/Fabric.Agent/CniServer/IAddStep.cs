@@ -1,4 +1,5 @@
 using Fabric.Agent.CniSpec;
+using Fabric.Datapath.Drivers;
 
 namespace Fabric.Agent.CniServer;
 
@@ -7,6 +8,9 @@ public interface IAddStep
 {
     /// <summary>Adds the feature's data about the pod to the runtime's request. Runs first, once for each call.</summary>
     ValueTask<CniRequest> EnrichAsync(CniRequest request, CancellationToken cancellationToken) => new(request);
+
+    /// <summary>Runs for each interface on Fabric's bridge, with the annotations applied, before anything is reserved. An error refuses the ADD.</summary>
+    ValueTask<CniError?> AdmitAsync(CniRequest request, Sandbox sandbox, CancellationToken cancellationToken) => default;
 
     /// <summary>Runs for each interface, before its IPAM plugin runs and before its attachment is journalled. An error refuses the ADD.</summary>
     ValueTask<CniError?> PrepareAsync(CniRequest request, CancellationToken cancellationToken) => default;

@@ -1,6 +1,7 @@
 using Fabric.Actors;
 using Fabric.Agent.Base;
 using Fabric.Agent.Cluster;
+using Fabric.Agent.CniServer;
 using Fabric.Agent.Dependencies;
 using Fabric.Agent.Endpoints;
 using Fabric.Cluster;
@@ -23,6 +24,8 @@ internal static class KubernetesFeature
         .AddSingleton<IKubernetesLink>(s => s.GetRequiredService<KubernetesLink>())
         .AddSingleton<Func<INetworkObjects>>(s => () =>
             new KubernetesNetworkObjects(s.GetRequiredService<IKubernetesApi>(), s.GetRequiredService<WorkQueues>(), s.GetLogger<KubernetesNetworkObjects>()))
+        .AddSingleton<NetworkObjectKinds>(s => () => [NetworkObjectWatch.Of(s, NetworkObject.Resource, KubernetesNetworkObjects.Read)])
+        .AddPart<NetworkAdmission>().AddSingleton<IAddStep>(s => s.GetRequiredService<NetworkAdmission>())
         .AddSingleton(s => s.GetRequiredService<KubernetesLink>().AnnotationReader)
         .AddSingleton(s => s.GetRequiredService<KubernetesLink>().CallObserver)
         .AddSingleton(s => s.GetRequiredService<KubernetesLink>().OwnNode)

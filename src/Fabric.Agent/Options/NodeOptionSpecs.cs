@@ -37,6 +37,8 @@ public static class NodeOptionSpecs
             "The Kubernetes API to use; PATH is a kubeconfig.", "auto", "auto: the cluster store's API server if it has one, else off")
             { IsForUninstall = true },
         new("startup-taint", "KEY", "A taint that the agent removes from its Node object when pods can be attached.", ""),
+        new("static-address-namespaces", "NAME[,…]",
+            "The namespaces whose pods may choose their MAC, or an address of the pod CIDR, on the default network. * means all.", ""),
         new("vni", "N", "The VNI of the default network, 1–16777215.", "1"),
         new("confirm-change", "NAME=VALUE[,…]",
             "New values of overlay, overlay-port, vni, bridge or datapath-type to apply although they interrupt pod traffic.", ""),

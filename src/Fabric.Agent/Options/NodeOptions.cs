@@ -57,6 +57,9 @@ public sealed record NodeOptions
     /// <summary>The key of the taint to remove; null removes none.</summary>
     public required string? StartupTaint { get; init; }
 
+    /// <summary>The namespaces whose pods may choose their MAC, or an address of the pod CIDR, on the default network; <c>*</c> is all.</summary>
+    public ImmutableArray<string> StaticAddressNamespaces { get; init; } = [];
+
     /// <summary>Whether the node is not ready while other programs' routes cut its pods off.</summary>
     public bool RouteConflictsBlock { get; init; } = true;
 

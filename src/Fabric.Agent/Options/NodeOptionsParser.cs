@@ -38,6 +38,7 @@ public sealed class NodeOptionsParser(RawOptions raw, ICollection<string> errors
             NoMasqueradeCidrs = _values.Cidrs("no-masquerade-cidr", required: false),
             Kubernetes = Kubernetes(store),
             StartupTaint = raw.Text("startup-taint") is { Length: > 0 } taint ? taint : null,
+            StaticAddressNamespaces = _values.Namespaces("static-address-namespaces"),
             Vni = new Vni((uint)_values.Number("vni", (int)Vni.Min, (int)Vni.Max)),
             MtuBytes = raw.Text("mtu") == "auto" ? null : _values.Number("mtu", 576, 65_535),
             Bridge = _values.Interface("bridge"),

@@ -26,6 +26,15 @@ public sealed class OptionValues(RawOptions raw, ICollection<string> errors)
 
     public bool IsOn(string name) => OneOf(name, "on", "off") == "on";
 
+    /// <summary>Names of Kubernetes namespaces, or <c>*</c>.</summary>
+    public ImmutableArray<string> Namespaces(string name)
+    {
+        var parts = (raw.Text(name) ?? "").Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+        foreach (var part in parts.Where(part => part != "*" && !part.All(c => char.IsAsciiLetterLower(c) || char.IsAsciiDigit(c) || c == '-')))
+            Fail(name, $"'{part}' is not a namespace's name; write names with commas between them, or * for all");
+        return [.. parts];
+    }
+
     public ImmutableArray<Cidr> Cidrs(string name, bool required)
     {
         var parts = (raw.Text(name) ?? "").Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);

@@ -54,7 +54,7 @@ internal static class NetworkCreation
 
         Decision Accept(Vni vni, bool isChosen) => Decision.AcceptAndReply(
             new Reply.Created(vni), new VirtualNetworkEvent.NetworkCreated(
-                name, vni, isChosen, create.Subnets, create.Routing != NetworkRouting.Isolated && overlapping is null));
+                name, vni, isChosen, create.Subnets, create.Routing != NetworkRouting.Isolated && overlapping is null, IsRestricted: true));
     }
 
     /// <summary>What is wrong with a network's subnets, or null.</summary>

@@ -20,8 +20,7 @@ internal sealed class NetworkEvaluator(NetworkObservation observed, VirtualNetwo
 
     private readonly VirtualNetworks.Network? _network = state.Networks.GetValueOrDefault(observed.Name);
 
-    private bool IsOwned => _network is { } existing
-        && (existing.Vni == observed.StatusVni || existing.Vni == createdVni || observed.StatusVni is null && observed.Desired.Matches(existing));
+    private bool IsOwned => _network is { } existing && (existing.Vni == createdVni || observed.Owns(existing));
 
     /// <summary>The next command for this object; null if there is nothing to do.</summary>
     public VirtualNetworks.Command? NextCommand(Vni defaultVni, ImmutableArray<string> reserved) => (observed.IsDeleted, _network) switch
@@ -52,7 +51,7 @@ internal sealed class NetworkEvaluator(NetworkObservation observed, VirtualNetwo
         if (observed.Desired.Matches(existing) && observed.Desired.Routing != NetworkRouting.Isolated && !existing.IsRouted)
             return WithStatus(NotRouted, NotRoutedMessage(existing), isReady: true);
         if (observed.Desired.Matches(existing))
-            return WithStatus("Created", $"network {observed.Name} has VNI {existing.Vni} and {Cidrs(existing)}", isReady: true);
+            return WithStatus("Created", $"network {observed.Name} has VNI {existing.Vni} and {Cidrs(existing)}{ClosedNote(existing)}", isReady: true);
         var settings = existing.Describe();
         return IsOwned
             ? WithStatus("SpecImmutable", $"network {observed.Name} stays as it was created, with {settings}, since a network is immutable: "
@@ -60,6 +59,9 @@ internal sealed class NetworkEvaluator(NetworkObservation observed, VirtualNetwo
             : WithStatus("Conflict", $"network {observed.Name} already exists, with {settings}: specify the same settings to adopt it, "
                 + $"choose another name, or delete it with 'kubectl fabric network delete {observed.Name}'");
     }
+
+    private string ClosedNote(VirtualNetworks.Network existing) =>
+        observed.Access.NamespacesOf(existing) is null ? $", but admits no pod: {observed.Access.Remedy}" : "";
 
     private string NotRoutedMessage(VirtualNetworks.Network existing) => state.FindRoutedOverlap(existing.Name, existing.Subnets) is { } other
         ? $"network {existing.Name} exists, but is not routed, because its subnets overlap those of network {other.Name}, {Cidrs(other)}: "

@@ -21,6 +21,13 @@ public sealed record NetworkObservation(
 {
     /// <summary>Identifies this object in the journal events that it causes.</summary>
     public ObjectRef Ref { get; init; } = new("Network", "", Name.Value, ObjectUid, ResourceVersion);
+
+    public NetworkAccess Access { get; init; } = NetworkAccess.Unset;
+
+    public DateTimeOffset? CreatedAt { get; init; }
+
+    /// <summary>Whether the network is this object's; see <see cref="NetworkEvaluator"/>.</summary>
+    public bool Owns(VirtualNetworks.Network network) => network.Name == Name && (StatusVni is null ? Desired.Matches(network) : StatusVni == network.Vni);
 }
 
 /// <summary>The parsed spec of a Network object.</summary>

@@ -44,6 +44,8 @@ public sealed class VirtualNetworks : IReplicatedEntity<VirtualNetworks.State>
 
         public sealed record Delete(NetworkName Network) : Command;
 
+        public sealed record Read(NetworkName Network) : Command;
+
         /// <summary>Assigns a node one block of each family, unless it already has them.</summary>
         /// <param name="MayBeReleasing">
         /// Whether the node's last request to release its blocks may still be in flight. The blocks are then assigned again by a new event, so that the
@@ -85,6 +87,8 @@ public sealed class VirtualNetworks : IReplicatedEntity<VirtualNetworks.State>
         }
 
         public sealed record Created(Vni Vni) : Reply;
+
+        public sealed record Found(Network Network) : Reply;
 
         public sealed record NodeBlocksAllocated(Vni Vni, ImmutableArray<NetworkSubnet> Subnets, ImmutableArray<Cidr> Blocks, bool IsRouted) : Reply;
 
@@ -130,6 +134,10 @@ public sealed class VirtualNetworks : IReplicatedEntity<VirtualNetworks.State>
 
         /// <summary>Whether the cluster's router connects this network to all other routed networks.</summary>
         public bool IsRouted { get; init; }
+
+        /// <summary>Whether pods get only what its object grants (<see cref="NetworkAccess"/>). Networks of earlier releases are open by default.</summary>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+        public bool IsRestricted { get; init; }
 
         /// <summary>Whether this network satisfies the requested routing mode.</summary>
         public bool Satisfies(NetworkRouting desired) => desired == NetworkRouting.RoutedIfDisjoint || desired == NetworkRouting.Routed == IsRouted;
@@ -183,6 +191,9 @@ public sealed class VirtualNetworks : IReplicatedEntity<VirtualNetworks.State>
     {
         Command.Create create => NetworkCreation.Create(state, create),
         Command.Delete delete => Delete(state, delete.Network),
+        Command.Read read => Find(state, read.Network) is { } network
+            ? Decision.AcceptAndReply(new Reply.Found(network))
+            : RejectUnknownNetwork(state, read.Network),
         Command.AllocateBlocks allocate => Find(state, allocate.Network) is { } network
             ? NetworkBlockAllocator.Allocate(network, allocate)
             : RejectUnknownNetwork(state, allocate.Network),
@@ -210,7 +221,7 @@ public sealed class VirtualNetworks : IReplicatedEntity<VirtualNetworks.State>
         {
             Networks = state.Networks.SetItem(x.Network, new Network(x.Network, x.Vni, x.Subnets,
                 ImmutableSortedDictionary<string, NodeAllocation>.Empty, ImmutableSortedDictionary<Cidr, BlockRelease>.Empty,
-                ImmutableSortedDictionary<IpAddress, Claim>.Empty) { IsRouted = x.IsRouted }),
+                ImmutableSortedDictionary<IpAddress, Claim>.Empty) { IsRouted = x.IsRouted, IsRestricted = x.IsRestricted }),
             LastVni = x.IsVniChosen ? state.LastVni : x.Vni.Value,
             ChosenVnis = x.IsVniChosen ? state.ChosenVnis.Add(x.Vni) : state.ChosenVnis,
             Deleted = state.Deleted.Remove(new DeletedNetwork(x.Network, x.Vni)),

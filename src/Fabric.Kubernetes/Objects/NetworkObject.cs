@@ -15,7 +15,10 @@ public sealed record NetworkObject(ObjectMeta Metadata, NetworkSpec? Spec = null
 /// <param name="Vni">Null allocates the next VNI that has never been used.</param>
 /// <param name="Subnets">One or two, of different families.</param>
 /// <param name="Routed">Whether traffic is routed between this network and all other routed networks.</param>
-public sealed record NetworkSpec(long? Vni = null, ImmutableArray<NetworkSpecSubnet>? Subnets = null, bool? Routed = null);
+/// <param name="NamespaceSelector">The namespaces whose pods may join.</param>
+/// <param name="AllowStaticAddresses">Whether pods may choose their address and MAC.</param>
+public sealed record NetworkSpec(long? Vni = null, ImmutableArray<NetworkSpecSubnet>? Subnets = null, bool? Routed = null,
+    ObjectSelector? NamespaceSelector = null, bool? AllowStaticAddresses = null);
 
 /// <param name="Gateway">Null: the first address.</param>
 /// <param name="Excluded">Addresses and CIDRs that no pod gets.</param>

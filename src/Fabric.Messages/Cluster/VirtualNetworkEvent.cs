@@ -16,8 +16,10 @@ public abstract record VirtualNetworkEvent : IEvent
 
     /// <param name="IsVniChosen">The operator asked for this VNI; otherwise it is the next one that has never been used.</param>
     /// <param name="IsRouted">Whether traffic is routed between this network and all other routed networks.</param>
+    /// <param name="IsRestricted">Whether Kubernetes' pods need a grant to join. Earlier releases ignore it, and their networks lack it.</param>
     public sealed record NetworkCreated(NetworkName Network, Vni Vni, bool IsVniChosen, ImmutableArray<NetworkSubnet> Subnets,
-        [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] bool IsRouted = false)
+        [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] bool IsRouted = false,
+        [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] bool IsRestricted = false)
         : VirtualNetworkEvent
     {
         public override NetworkName Network { get; init; } = Network;

@@ -12,7 +12,7 @@ public sealed class NetworkObjectTests
     {
         world.Objects.Put(Blue, Wish("10.9.0.0/24"));
         await world.Until(() => world.Report(Blue) is { IsReady: true });
-        Assert.Equal("True Created 1: network blue has VNI 4096 and 10.9.0.0/24", world.Say(Blue));
+        Assert.Equal("True Created 1: network blue has VNI 4096 and 10.9.0.0/24, but admits no pod: set spec.namespaceSelector", world.Say(Blue));
         Assert.Equal((new Vni(4096), 0), (world.Report(Blue)!.Vni!.Value, world.Report(Blue)!.Nodes));
         Assert.Equal(["10.9.0.0/24"], world.Report(Blue)!.Subnets.Select(s => s.ToString()));
         Assert.True(world.Objects[Blue]!.Kept);

@@ -17,7 +17,7 @@ public sealed class KubernetesNetworkObjectTests
     [Fact]
     public void A_network_is_created_reported_and_deleted_with_its_object() => Play(async (world, api) =>
     {
-        api.Put("""{"subnets": [{"cidr": "10.9.0.0/24", "excluded": ["10.9.0.9"]}]}""");
+        api.Put("""{"namespaceSelector": {}, "subnets": [{"cidr": "10.9.0.0/24", "excluded": ["10.9.0.9"]}]}""");
         await world.Until(() => api.Ready() == "True");
         Assert.Equal(
             """{"observedGeneration":1,"vni":4096,"subnets":["10.9.0.0/24"],"nodes":0,"conditions":[{"type":"Ready","status":"True","""

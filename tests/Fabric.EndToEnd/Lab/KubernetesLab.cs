@@ -65,6 +65,20 @@ public abstract class KubernetesLab(int nodeCount, bool isStore, params (string 
         return Api.GetAsync(PodObject.Resource, "default", name, default);
     }
 
+    /// <summary>Creates a virtual network that admits the namespace <c>default</c>, and waits until it exists.</summary>
+    /// <param name="spec">The other fields of its spec, as YAML on one line.</param>
+    public Task CreateNetworkAsync(string name, string spec)
+    {
+        Server.Apply($$$"""
+            apiVersion: fabric.cni.dev/v1alpha1
+            kind: Network
+            metadata: {name: {{{name}}} }
+            spec: {namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: default}}, {{{spec}}} }
+            """);
+        return LabWait.UntilAsync(
+            async () => (await Api.GetAsync(NetworkObject.Resource, null, name, default)).Status?.Vni is not null, $"{name} exists", TimeSpan.FromSeconds(90));
+    }
+
     /// <summary>Attaches a pod for a Pod object, and reports it as running, as the kubelet does.</summary>
     public async Task<Pod> RunPodAsync(EndToEndNode node, PodObject created)
     {

@@ -109,7 +109,7 @@ public sealed class MonitoringTests(MonitoringLab lab) : IClassFixture<Monitorin
     private async Task FillVirtualNetworkAsync()
     {
         const string Alerts = """ALERTS{alertname="FabricPodAddressesLow",pool=~"small-.*"}""";
-        await NodeAdmin.MustOperateAsync(lab.First, $"{AdminPaths.CreateNetwork}?network=small&subnet=10.9.0.0/29,fd09::/125&blockPrefixLength=30,126");
+        await lab.CreateNetworkAsync("small", "subnets: [{cidr: 10.9.0.0/29, blockPrefixLength: 30}, {cidr: 'fd09::/125', blockPrefixLength: 126}]");
         using var first = await lab.First.AddPodAsync("small");
         using var second = await lab.First.AddPodAsync("small");
         LabWait.Until(() => Prometheus.Query("""fabric_pool_addresses{state="free",pool=~"small-.*"} offset 3s == 0""").Count == 2,

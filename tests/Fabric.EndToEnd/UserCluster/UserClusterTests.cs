@@ -122,6 +122,12 @@ public sealed class UserClusterTests(UserClusterLab lab) : IClassFixture<UserClu
     private async Task MustSurviveAnEtcdRestoreAsync(LabBird router)
     {
         _manual.Shell("kubectl fabric network create blue --subnet 10.9.0.0/16,fd09::/64");
+        lab.Cluster.Apply("""
+            apiVersion: fabric.cni.dev/v1alpha1
+            kind: Network
+            metadata: {name: blue}
+            spec: {namespaceSelector: {}, subnets: [{cidr: 10.9.0.0/16}, {cidr: 'fd09::/64'}]}
+            """);
         foreach (var node in lab.Nodes)
         {
             lab.Cluster.Kubectl("run", $"blue-{node.Name}", "--image", LabContainerd.IdleImage, "--image-pull-policy=Never",

@@ -49,8 +49,10 @@ public sealed class KubernetesNetworkObjects(IKubernetesApi api, WorkQueues queu
         }
     }
 
+    protected override NetworkObservation Observe(NetworkObject stored) => Read(stored);
+
     // Names of objects are DNS names (RFC 1123), which are valid names of networks.
-    protected override NetworkObservation Observe(NetworkObject stored) => new(
+    public static NetworkObservation Read(NetworkObject stored) => new(
         new NetworkName(stored.Metadata.Name!),
         stored.Metadata.Uid!,
         stored.Metadata.ResourceVersion!,
@@ -58,5 +60,8 @@ public sealed class KubernetesNetworkObjects(IKubernetesApi api, WorkQueues queu
         stored.Metadata.DeletionTimestamp is not null,
         stored.Metadata.Finalizers?.Contains(NetworkObject.Finalizer) == true,
         NetworkSpecReader.Read(stored.Spec),
-        stored.Status?.Vni is >= Vni.Min and <= Vni.Max and var vni ? new Vni((uint)vni) : null);
+        stored.Status?.Vni is >= Vni.Min and <= Vni.Max and var vni ? new Vni((uint)vni) : null)
+    {
+        Access = NetworkSpecReader.ReadAccess(stored.Spec), CreatedAt = stored.Metadata.CreationTimestamp,
+    };
 }

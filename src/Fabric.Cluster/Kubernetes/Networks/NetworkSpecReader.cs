@@ -1,5 +1,6 @@
 using System.Globalization;
 using Fabric.Kubernetes;
+using Fabric.Kubernetes.Pods;
 using Fabric.Messages;
 
 namespace Fabric.Cluster.Kubernetes;
@@ -22,6 +23,21 @@ internal static class NetworkSpecReader
         catch (FormatException e)
         {
             return new DesiredNetwork(null, [], e.Message);
+        }
+    }
+
+    public static NetworkAccess ReadAccess(NetworkSpec? spec)
+    {
+        var access = NetworkAccess.Unset with { StaticAddresses = spec?.AllowStaticAddresses };
+        if (spec?.NamespaceSelector is not { } selector)
+            return access;
+        try
+        {
+            return access with { Selector = SelectorText.ReadLabels(SelectorText.Write(selector, access.SelectorField)) };
+        }
+        catch (FormatException e)
+        {
+            return access with { Fault = e.Message };
         }
     }
 

@@ -3,6 +3,7 @@ using System.Text.Json;
 using Fabric.Cluster;
 using Fabric.Compatibility.Agent;
 using Fabric.Kubernetes;
+using Fabric.Messages;
 
 namespace Fabric.Node.Tests.Compatibility;
 
@@ -21,6 +22,23 @@ public sealed class Ovn4nfvSpecTests
     private static Ovn4nfvSpec Of(params ImmutableArray<Ovn4nfvSubnet> subnets) => new("ovn4nfv", subnets);
 
     private static Ovn4nfvSpec Onap(string config) => new(Config: JsonSerializer.SerializeToElement(config, JsonSerializerOptions.Default));
+
+    [Theory]
+    [InlineData("other", "x", "kubernetes.io/metadata.name=default")]
+    [InlineData("fabric.cni.dev/namespace-selector", "", "")]
+    [InlineData("fabric.cni.dev/namespace-selector", "team in (blue,red)", "team in (blue,red)")]
+    [InlineData("fabric.cni.dev/namespace-selector", "team == red", null)]
+    [InlineData("fabric.cni.dev/namespace-selector", ",", null)]
+    [InlineData("fabric.cni.dev/allow-static-addresses", "yes", null)]
+    public void A_network_admits_its_own_namespace_or_the_selected_ones_and_none_if_an_annotation_is_invalid(string key, string value, string? admitted)
+    {
+        var access = Ovn4nfvAccessReader.Read(new ObjectMeta("a", "default", Annotations: ImmutableSortedDictionary<string, string>.Empty.Add(key, value)));
+        var networks = new VirtualNetworks();
+        var created = new VirtualNetworkEvent.NetworkCreated(new("a"), new(4096), IsVniChosen: false, [], IsRestricted: true);
+
+        Assert.Equal(admitted, access.NamespacesOf(networks.Evolve(networks.Initial, created).Networks.Values.Single())?.ToString());
+        Assert.Equal(admitted is null, access.Fault?.StartsWith($"the annotation {key} must be", StringComparison.Ordinal) == true);
+    }
 
     [Fact]
     public void A_range_of_excluded_addresses_becomes_the_fewest_cidrs()

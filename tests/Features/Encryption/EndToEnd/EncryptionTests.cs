@@ -94,7 +94,7 @@ public sealed class EncryptionTests(EncryptionLab lab) : IClassFixture<Encryptio
 
     private async Task MustCarryVirtualNetworksAsync()
     {
-        await NodeAdmin.MustOperateAsync(lab.First, $"{AdminPaths.CreateNetwork}?network=blue&subnet=10.9.0.0/16");
+        await lab.CreateNetworkAsync("blue", "subnets: [{cidr: 10.9.0.0/16}]");
         using Pod one = await lab.First.AddPodAsync("blue"), other = await lab.Second.AddPodAsync("blue");
         LabWait.Until(() => one.Pings(other.Address, DualStackMtu), "the pods of a virtual network talk", Long);
         await Task.WhenAll(one.DelAsync(), other.DelAsync());

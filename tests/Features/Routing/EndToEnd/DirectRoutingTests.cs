@@ -121,7 +121,7 @@ public sealed class DirectRoutingTests(HybridRackLab lab) : IClassFixture<Hybrid
     [SkippableFact]
     public Task A_virtual_network_keeps_its_tunnels_and_their_MTU() => lab.TestAsync(async () =>
     {
-        (await FabricTool.RunAsync(lab.First, "network", "create", "blue", "--subnet", "172.20.0.0/24")).MustEndWith(0);
+        await lab.CreateNetworkAsync("blue", "subnets: [{cidr: 172.20.0.0/24}]");
         using Pod one = await lab.First.AddPodAsync("blue"), other = await lab.Second.AddPodAsync("blue");
 
         LabWait.Until(() => one.Pings(other.Address, 1430), "the pods reach each other", Long);

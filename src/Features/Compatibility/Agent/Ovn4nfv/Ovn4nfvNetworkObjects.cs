@@ -17,7 +17,9 @@ public sealed class Ovn4nfvNetworkObjects(IKubernetesApi api, Ovn4nfvKind kind, 
 
     protected override IEnumerable<ObjectWrite> PlanWrites(Ovn4nfvObject stored, NetworkResult result) => _writes.For(stored, result);
 
-    protected override NetworkObservation Observe(Ovn4nfvObject stored)
+    protected override NetworkObservation Observe(Ovn4nfvObject stored) => Read(kind, stored);
+
+    public static NetworkObservation Read(Ovn4nfvKind kind, Ovn4nfvObject stored)
     {
         var (name, desired) = Ovn4nfvSpecReader.Read(stored);
         return new NetworkObservation(
@@ -31,6 +33,7 @@ public sealed class Ovn4nfvNetworkObjects(IKubernetesApi api, Ovn4nfvKind kind, 
             Ovn4nfvKind.VniOf(stored))
         {
             Ref = new ObjectRef(kind.Resource.Kind, stored.Metadata.Namespace!, stored.Metadata.Name!, stored.Metadata.Uid!, stored.Metadata.ResourceVersion!),
+            Access = Ovn4nfvAccessReader.Read(stored.Metadata), CreatedAt = stored.Metadata.CreationTimestamp,
         };
     }
 }

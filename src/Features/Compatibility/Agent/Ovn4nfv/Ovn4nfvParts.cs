@@ -1,6 +1,7 @@
 using Fabric.Actors;
 using Fabric.Agent.Base;
 using Fabric.Agent.Cluster;
+using Fabric.Agent.Kubernetes;
 using Fabric.Agent.Options;
 using Fabric.Cluster;
 using Fabric.Cluster.Kubernetes;
@@ -35,5 +36,7 @@ internal static class Ovn4nfvParts
             var options = s.GetRequiredService<NodeOptions>();
             return s.Create<NetworkChainReconciler>(options.NodeName, new ChainRoutes(new Sysctl(options.SysctlDir)));
         })
+        .AddSingleton<NetworkObjectKinds>(s => () => Ovn4nfvKind.All.Where(kind => kind.IsNetwork)
+            .Select(kind => NetworkObjectWatch.Of(s, kind.Resource, stored => Ovn4nfvNetworkObjects.Read(kind, stored))))
         .AddPart<ChainNeighborFlusher>();
 }
