@@ -150,7 +150,10 @@ public sealed class ClaimTests
     [Fact]
     public void Another_pod_has_a_claim_only_while_it_runs() => Play(world =>
     {
-        var job = world.Start("job", 0, "db", Annotation("addresses", "10.60.1.4"));
+        var job = world.Schedule("job", 0, "db", Annotation("addresses", "10.60.1.4"));
+        world.MustRefuse(job, 7, "may not choose 10.60.1.4: create a PodIPClaim for it, or set spec.allowStaticAddresses of PodIPPool db to true");
+        world.PutPool("db", Subnets(1, 3), "allocation: Persistent, allowStaticAddresses: true");
+        world.Add(job);
         Assert.StartsWith("10.60.1.4 ", job.Addresses, StringComparison.Ordinal);
         world.AwaitStatus(Claims, "job", "Bound");
 

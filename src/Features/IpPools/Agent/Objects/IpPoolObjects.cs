@@ -20,7 +20,8 @@ public sealed record PodIPPoolSpec(
     bool? AutoAssign = null,
     bool? Overflow = null,
     int? Priority = null,
-    bool? Masquerade = null);
+    bool? Masquerade = null,
+    bool? AllowStaticAddresses = null);
 
 public sealed record PodIPPoolSubnet(string? Cidr = null, int? BlockPrefixLength = null);
 

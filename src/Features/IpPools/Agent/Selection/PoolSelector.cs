@@ -92,6 +92,8 @@ internal sealed class PoolSelector(
             return Refused($"PodIPPool {pool.Name} is being deleted, and takes no new pods: name another pool in the annotation {PodWorkload.PoolAnnotation}");
         if (pool.Allocation != PoolAllocation.Persistent)
             return new PodSelection(choice);
+        if (!addresses.IsEmpty && poolWatch.Find(pool.Name)?.Object.Spec?.AllowStaticAddresses != true)
+            return Refused($"it may not choose {addresses[0]}: create a PodIPClaim for it, or set spec.allowStaticAddresses of PodIPPool {pool.Name} to true");
         if (pod.IsOrphan && time.GetUtcNow() - pod.CreatedAt < s_restoreTimeout)
         {
             return Undecided($"it has no StatefulSet, as during a restore, and waits {s_restoreTimeout.TotalMinutes:0} minutes for that or for PodIPClaim "
