@@ -47,10 +47,14 @@ public sealed record UserBridgePort(
     /// <param name="configuration">The CNI configuration's <c>name</c>.</param>
     public static NetworkName PolicyNetwork(NetworkName configuration)
     {
-        const string prefix = "ovs.";
         // A name has at most 255 characters.
-        return new NetworkName(prefix + configuration.Value[..Math.Min(configuration.Value.Length, 255 - prefix.Length)]);
+        return new NetworkName(PolicyPrefix + configuration.Value[..Math.Min(configuration.Value.Length, 255 - PolicyPrefix.Length)]);
     }
+
+    /// <summary>Whether a name is one that <see cref="PolicyNetwork"/> returns.</summary>
+    public static bool IsPolicyNetwork(NetworkName network) => network.Value.StartsWith(PolicyPrefix, StringComparison.Ordinal);
+
+    private const string PolicyPrefix = "ovs.";
 
     /// <summary>Describes the VLANs, as in <c>VLAN 100</c> or <c>VLANs 42,1000-1010, native 7</c>.</summary>
     [JsonIgnore]

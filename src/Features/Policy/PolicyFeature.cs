@@ -11,6 +11,9 @@ public static class PolicyFeature
     /// <summary>The format level with the peers and ICMP types of TrafficPolicies.</summary>
     public const int TrafficPolicyLevel = 5;
 
+    /// <summary>The format level with <see cref="SetExceptions"/>.</summary>
+    public const int ExceptionLevel = 6;
+
     public static IContribution[] ForJournals() => [new PolicyEvents(), PolicyState.Empty, new PolicyLayout(), new PolicyHistory(), new PolicyTrace()];
 
     public static IContribution[] ForCommandLine() => [.. ForJournals(), new PolicyCommands()];

@@ -9,6 +9,9 @@ public sealed class PolicyLayout : IFeatureTables
     /// <summary>Lets other features inspect the packets that egress rules drop. It forwards nothing.</summary>
     public const PipelineTable EgressDeniedTable = (PipelineTable)101;
 
+    /// <summary>Sets the <see cref="ExceptionMarks"/> for a connection's peer. It forwards nothing.</summary>
+    public const PipelineTable ExceptionTable = (PipelineTable)121;
+
     /// <summary>
     /// reg7[0..15]: the round, which counts the packet's lookups in the table IngressPolicy from 0. Overlapping rules match in different rounds, and a
     /// miss resubmits the packet with the next round.
@@ -24,5 +27,17 @@ public sealed class PolicyLayout : IFeatureTables
     /// <summary>reg0[21]: the same for its destination.</summary>
     public static Subfield TargetIsNode { get; } = OxmField.Registers[0][21, 21];
 
-    public IEnumerable<FeatureTable> Tables => [new(EgressDeniedTable, "EgressDenied")];
+    /// <summary>reg14[0..29]: a bit for each IP block that excepts the connection's peer.</summary>
+    public static Subfield ExceptionMarks { get; } = OxmField.Registers[14][0, 29];
+
+    /// <summary>reg14[30]: the <see cref="ExceptionMarks"/> have been set for the ingress rules.</summary>
+    public static Subfield HasIngressMarks { get; } = OxmField.Registers[14][30, 30];
+
+    /// <summary>reg14[31]: the same for the egress rules.</summary>
+    public static Subfield HasEgressMarks { get; } = OxmField.Registers[14][31, 31];
+
+    /// <summary>reg15: whose exceptions <see cref="ExceptionTable"/> looks up.</summary>
+    public static Subfield ExceptionScope { get; } = OxmField.Registers[15];
+
+    public IEnumerable<FeatureTable> Tables => [new(EgressDeniedTable, "EgressDenied"), new(ExceptionTable, "PolicyException")];
 }

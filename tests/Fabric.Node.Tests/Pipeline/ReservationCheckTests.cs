@@ -58,7 +58,7 @@ public sealed class ReservationCheckTests
 
     [Fact]
     public void The_bits_of_one_owner_do_not_overlap() =>
-        AssertRefused(_new.Bits(OxmField.Registers[15][0, 7], OxmField.Registers[15][7, 7]), "reg15[7] (New) collides with reg15[0..7] (New)");
+        AssertRefused(_new.Bits(OxmField.Registers[13][24, 31], OxmField.Registers[13][31, 31]), "reg13[31] (New) collides with reg13[24..31] (New)");
 
     [Fact]
     public void An_alias_of_a_register_is_refused() => Assert.Throws<ArgumentException>(() => _new.Bits(OxmField.XXRegisters[0].All));

@@ -19,7 +19,8 @@ public sealed class PolicyAgentFeature : AgentFeature
         .CookieKinds(PolicyFeature.FlowKind)
         .Tables(new PolicyLayout().Tables)
         .PolicyPriorities()
-        .Bits(PolicyLayout.IngressRound, PolicyLayout.EgressRound, PolicyLayout.SourceIsNode, PolicyLayout.TargetIsNode);
+        .Bits(PolicyLayout.IngressRound, PolicyLayout.EgressRound, PolicyLayout.SourceIsNode, PolicyLayout.TargetIsNode)
+        .Bits(PolicyLayout.ExceptionMarks, PolicyLayout.HasIngressMarks, PolicyLayout.HasEgressMarks, PolicyLayout.ExceptionScope);
 
     public static IContribution[] ForAgent() => [.. PolicyFeature.ForJournals(), new PolicyAgentFeature()];
 

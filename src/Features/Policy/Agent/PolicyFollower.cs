@@ -42,6 +42,7 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
     private readonly UpgradeGate _gate;
     private readonly PolicyFaultReporter _faults;
     private readonly EnforcedSlice<PolicyState, PoliciesChanged> _journal;
+    private readonly PolicyBudgetReporter _overBudget;
     private readonly WatchedPeers _watched;
     private readonly SharedPeers _peers;
     private readonly LocalPolicyPods _localPods;
@@ -64,7 +65,8 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
         _loggedDrops = options.Policy.LoggedDrops;
         _journal = CreateSlice(host, projection, node, unjournalled);
         _faults = new PolicyFaultReporter(api, node, () => IsLeader(), queues, loggers.CreateLogger<PolicyFaultReporter>());
-        _gate = new UpgradeGate(() => projection.Journal.Level, OnChanged, time);
+        _overBudget = new PolicyBudgetReporter(api, node, options.Policy.NamespaceBudget, queues, loggers.CreateLogger<PolicyBudgetReporter>());
+        _gate = new UpgradeGate(() => projection.Journal.Level, OnChanged, time) { OnExceptionFormat = OnExceptionFormat };
         _objects = new PolicyObjects(api, time, loggers.CreateLogger<PolicyObjects>(), jitter, _gate.OnChanged, OnChanged, OnChanged);
         _watched = new WatchedPeers(api, node, time, loggers.CreateLogger<WatchedPeers>(), jitter);
         _peers = new SharedPeers(_watched, peerSource, () => IsLeader(), time, loggers.CreateLogger<SharedPeers>(), jitter)
@@ -74,7 +76,7 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
             NodeCount = () => projection.State.Tunnels.Count + 1,
             HasPolicies = () => _objects.Definitions.Any(),
         };
-        _policies = new ReceivedPolicies(_peers.Follow, _peers.Members, time);
+        _policies = new ReceivedPolicies(_peers.Follow, _peers.Members, time, options.Policy.NamespaceBudget);
         _writer = new PolicyBatchWriter(_policies, _journal, projection, time, elapsed => OnApplied?.Invoke(elapsed));
         _localPods = new LocalPolicyPods(time, SetPod, RemovePod)
         {
@@ -112,7 +114,7 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
 
     public AuditedPolicies GetAuditedPolicies() => _policies.Audited;
 
-    public PolicyFollowerStatus GetStatus() => new(_faults.All, [.. Conditions()], _peers.IsWatching);
+    public PolicyFollowerStatus GetStatus() => new([.. _faults.All, .. _overBudget.All], [.. Conditions()], _peers.IsWatching);
 
     /// <summary>This node's pods whose labels are known.</summary>
     public IEnumerable<PodInfo> Pods => _localPods.PodsWithLabels;
@@ -160,7 +162,7 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
         {
             await TaskGroup.RunAsync(token =>
                 [
-                    _objects.RunAsync(_queue.Add, token), _peers.RunAsync(token), _faults.RunAsync(token),
+                    _objects.RunAsync(_queue.Add, token), _peers.RunAsync(token), _faults.RunAsync(token), _overBudget.RunAsync(token),
                     _knownPods.CacheChanged.SubscribeAsync(_queue.Add, token), _admission.FetchUnknownPodsAsync(_knownPods, _queue.Add, token),
                     _gate.RunAsync(RequestFinalization, token), _queue.RunAsync(ReconcileAsync, token),
                 ], cancellationToken);
@@ -188,6 +190,7 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
         _admission.Recheck();
         _localPods.SyncWithPorts(_projection.State);
         UpdateNodes();
+        _overBudget.Update(_journal.State);
         // The first sync also waits for the labels of all local pods: without them, it would look as if no policy selected a pod.
         if (!_admission.HasSynced && _objects.HaveSynced(_journal.State) && _knownPods.All is not null && !_localPods.PodsWithoutLabels.Any())
         {
@@ -228,6 +231,7 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
     {
         _admission.SetSubject(policy, summary?.Definition.Subject);
         _faults.OnPolicyChanged(policy, summary);
+        _overBudget.OnPolicyChanged(policy, summary);
         if (summary is null)
         {
             EnqueueChange(new($"{policy} was deleted", policy), policies => policies.Remove(policy));
@@ -235,6 +239,12 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
         }
         var definition = summary.Definition with { LogsDrops = LogsDrops(summary.Definition.LogsDrops) };
         EnqueueChange(new($"{policy} changed", policy), policies => policies.Set(definition));
+    }
+
+    private void OnExceptionFormat(bool listsExceptions)
+    {
+        _policies.SetListsExceptions(listsExceptions);
+        _queue.Add();
     }
 
     private bool LogsDrops(bool isAnnotated) => _loggedDrops == LoggedDrops.All || _loggedDrops == LoggedDrops.Annotated && isAnnotated;

@@ -13,6 +13,13 @@ internal sealed class UpgradeGate(Func<int> journalLevel, Action<PolicyRef, Poli
     private readonly SortedDictionary<PolicyRef, PolicySummary> _restricted = [];
     private readonly AsyncSignal _wake = new();
 
+    private bool _awaitsExceptionLevel;
+
+    /// <summary>Receives false before the first policy whose exceptions the journal can't list yet, and true once it can.</summary>
+    public required Action<bool> OnExceptionFormat { get; init; }
+
+    private bool IsWaiting => _restricted.Count > 0 || _awaitsExceptionLevel;
+
     private bool IsFinal => journalLevel() >= PolicyFeature.TrafficPolicyLevel;
 
     /// <param name="summary">Null if the policy was deleted.</param>
@@ -25,12 +32,25 @@ internal sealed class UpgradeGate(Func<int> journalLevel, Action<PolicyRef, Poli
             _wake.Set();
             summary = summary with { Definition = earlier };
         }
+        if (!_awaitsExceptionLevel && journalLevel() < PolicyFeature.ExceptionLevel && summary?.Definition.Rules.Any(HasExceptions) == true)
+        {
+            _awaitsExceptionLevel = true;
+            _wake.Set();
+            OnExceptionFormat(false);
+        }
         onChanged(policy, summary);
+
+        static bool HasExceptions(RuleDefinition rule) => rule.Peers is { } peers && peers.Blocks.Concat(peers.Outside).Any(block => !block.Except.IsEmpty);
     }
 
     /// <summary>Passes the restricted policies on in full if the upgrade is final.</summary>
     public void Recheck()
     {
+        if (_awaitsExceptionLevel && journalLevel() >= PolicyFeature.ExceptionLevel)
+        {
+            _awaitsExceptionLevel = false;
+            OnExceptionFormat(true);
+        }
         if (_restricted.Count == 0 || !IsFinal)
             return;
         foreach (var (policy, summary) in _restricted)
@@ -44,9 +64,9 @@ internal sealed class UpgradeGate(Func<int> journalLevel, Action<PolicyRef, Poli
     {
         while (true)
         {
-            await (_restricted.Count == 0 ? _wake.WaitAsync(cancellationToken) : Task.Delay(s_pollInterval, time, cancellationToken));
+            await (!IsWaiting ? _wake.WaitAsync(cancellationToken) : Task.Delay(s_pollInterval, time, cancellationToken));
             Recheck();
-            if (_restricted.Count > 0)
+            if (IsWaiting)
                 await requestFinalization(cancellationToken);
         }
     }

@@ -141,17 +141,18 @@ public sealed class PolicyEvaluator(PolicyState state)
     private sealed class PeerIndex
     {
         private readonly ILookup<IpAddress, PortRange?> _single;
-        private readonly ImmutableArray<PolicyPeer> _blocks;
+        private readonly ImmutableArray<(PolicyPeer Member, ImmutableArray<Cidr> Except)> _blocks;
 
         public PeerIndex(ImmutableSortedSet<PolicyPeer> set)
         {
-            _single = set.Where(IsSingle).ToLookup(p => p.Block.Network, p => p.Port);
-            _blocks = [.. set.Where(p => !IsSingle(p))];
+            _single = set.Where(p => !p.IsException && IsSingle(p)).ToLookup(p => p.Block.Network, p => p.Port);
+            _blocks = [.. set.MembersWithExceptions().Where(p => !IsSingle(p.Member))];
         }
 
         /// <param name="connection">The connection whose port must match if the set has ports; null to ignore ports.</param>
         public bool Contains(IpAddress address, ConnectionTuple? connection) =>
-            _single[address].Any(port => ContainsPort(port, connection)) || _blocks.Any(p => p.Block.Contains(address) && ContainsPort(p.Port, connection));
+            _single[address].Any(port => ContainsPort(port, connection)) || _blocks.Any(p =>
+                p.Member.Block.Contains(address) && ContainsPort(p.Member.Port, connection) && !p.Except.Any(except => except.Contains(address)));
 
         private static bool ContainsPort(PortRange? port, ConnectionTuple? connection) =>
             port is null || connection is not { } c || port.Value.Contains(c.Protocol, c.Port);

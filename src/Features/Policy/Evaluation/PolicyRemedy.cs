@@ -8,6 +8,8 @@ namespace Fabric.Policy;
 /// <remarks>It never advises extending a rule: an added port would be open to all the rule's peers, and an added peer would get all its ports.</remarks>
 public static class PolicyRemedy
 {
+    public const string OverBudget = "use fewer rules, peers and ports in the namespace's policies, or ask an administrator to raise --policy-budget";
+
     /// <summary>A placeholder for a peer whose labels the user may not see. A rule for it selects its whole namespace.</summary>
     public static PodInfo AnyPodOf(string ns) => new(ns, "", Workloads.ParseSelector(null), [], []);
 
@@ -25,6 +27,7 @@ public static class PolicyRemedy
             : "select a pod by its labels, and for a Service select all its endpoints";
         return verdict.Outcome switch
         {
+            _ when !verdict.OverBudgetPolicies.IsEmpty => OverBudget,
             PolicyOutcome.Closed => "wait until the agent has read the pod's labels from the Kubernetes API: fabric status says whether it answers",
             PolicyOutcome.Denied when verdict.Rule?.Tier == PolicyTier.NetworkPolicy => NarrowDenyRule(verdict),
             PolicyOutcome.NoRule when verdict.IsToApiServer => AddRule(verdict, RuleFor(verdict, null)!),
@@ -50,7 +53,8 @@ public static class PolicyRemedy
     /// <summary>The remedy for a Deny rule. An exception affects all subjects of that policy, so its administrator must decide.</summary>
     /// <returns>Null for other denials, or if the peer has no stable label.</returns>
     public static string? ForDenyRule(PolicyVerdict verdict, PodInfo? peer) =>
-        verdict is { Outcome: PolicyOutcome.Denied, Rule.Tier: PolicyTier.NetworkPolicy } ? NarrowDenyRule(verdict)
+        !verdict.OverBudgetPolicies.IsEmpty ? null
+        : verdict is { Outcome: PolicyOutcome.Denied, Rule.Tier: PolicyTier.NetworkPolicy } ? NarrowDenyRule(verdict)
         : verdict is { Outcome: PolicyOutcome.Denied, Connection.Port: > 0 } && peer is not null && Workloads.SelectorOf(peer.Labels) is { } labels
             ? $"before {verdict.Rule}, put a rule that accepts only {verdict.Connection.Service} {PeerField(verdict)} pods {labels} in namespace "
                 + $"{peer.Namespace}. It will apply to all pods that the policy selects"
@@ -124,7 +128,8 @@ public static class PolicyRemedy
     private static string NamespaceSelector(PodInfo peer) => $"namespaceSelector: {MatchLabels($"kubernetes.io/metadata.name={peer.Namespace}")}";
 
     private static bool NeedsRule(PolicyVerdict verdict) =>
-        verdict is { Outcome: PolicyOutcome.NoRule } and ({ Connection.Port: > 0 } or { Connection.IsIcmp: true, Pod.Network: null });
+        verdict is { Outcome: PolicyOutcome.NoRule, OverBudgetPolicies.IsEmpty: true }
+            and ({ Connection.Port: > 0 } or { Connection.IsIcmp: true, Pod.Network: null });
 
     private static string DescribePolicy(PolicyVerdict verdict) =>
         $"a {KindFor(verdict).Kind} that selects only the workload of pod {verdict.Pod.Key}";

@@ -30,8 +30,14 @@ public sealed record PolicyVerdict(
         ? $"{Decision}; the Service at {service.Target} port {service.Port} forwards to {Connection.Target} port {Connection.Port}"
         : Decision;
 
+    /// <summary>The policies that deny the connection, or isolate the pod, without their rules, because they exceed their namespace's budget.</summary>
+    internal ImmutableArray<PolicyRef> OverBudgetPolicies => IsAllowed ? []
+        : [.. (Pod.OverBudgetPolicies ?? []).Where(policy => policy == Rule?.Policy || IsolatingPolicies.Contains(policy))];
+
     private string Decision => Outcome switch
     {
+        _ when OverBudgetPolicies is { IsEmpty: false } policies =>
+            $"namespace {Pod.Namespace} exceeds its budget for policies on this node, which closes {JoinNames(policies)}",
         PolicyOutcome.NotSelected => $"no policy selects pod {Pod.Key} for {EnumNames.Of(Direction)}",
         PolicyOutcome.Accepted => Rule?.Domain is { } domain ? $"allowed by {Rule}, for {domain}" : $"allowed by {Rule}",
         PolicyOutcome.Denied => $"denied by {Rule}",

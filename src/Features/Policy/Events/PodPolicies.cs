@@ -25,6 +25,10 @@ public sealed record PodPolicies(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public ImmutableArray<PolicyRef>? EgressPolicies { get; init; }
 
+    /// <summary>Its policies that exceed their namespace's budget, and so allow nothing; null: none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public ImmutableArray<PolicyRef>? OverBudgetPolicies { get; init; }
+
     /// <summary>Whether to log packets that are dropped because no rule allows them.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool LogsDrops { get; init; }
@@ -47,7 +51,7 @@ public sealed record PodPolicies(
     public bool Equals(PodPolicies? other) => other is not null
         && (Key, AwaitsPolicies, IsIngressIsolated, IsEgressIsolated, LogsDrops, HasAuditedDomains)
             == (other.Key, other.AwaitsPolicies, other.IsIngressIsolated, other.IsEgressIsolated, other.LogsDrops, other.HasAuditedDomains)
-        && Rules.SequenceEqual(other.Rules)
+        && Rules.SequenceEqual(other.Rules) && (OverBudgetPolicies ?? []).SequenceEqual(other.OverBudgetPolicies ?? [])
         && (IngressPolicies ?? []).SequenceEqual(other.IngressPolicies ?? []) && (EgressPolicies ?? []).SequenceEqual(other.EgressPolicies ?? []);
 
     public override int GetHashCode() => HashCode.Combine(Namespace, Name, Network, Rules.Length);

@@ -7,7 +7,8 @@ namespace Fabric.Policy;
 public sealed class IpBlock : IEquatable<IpBlock>
 {
     private readonly string _text;
-    private ImmutableSortedSet<PolicyPeer>? _peers;
+    private ImmutableSortedSet<PolicyPeer>? _peers, _listed;
+    private int? _remainderCount;
 
     /// <param name="except">Blocks within <paramref name="cidr"/>.</param>
     public IpBlock(Cidr cidr, IEnumerable<Cidr> except)
@@ -24,6 +25,13 @@ public sealed class IpBlock : IEquatable<IpBlock>
 
     /// <summary>The remaining addresses, as the fewest possible CIDRs.</summary>
     public ImmutableSortedSet<PolicyPeer> Peers => _peers ??= [.. CidrSets.Subtract(Cidr, Except).Select(block => new PolicyPeer(block))];
+
+    /// <summary>The number of <see cref="Peers"/>, which may be too many to keep.</summary>
+    public int RemainderCount => _remainderCount ??= CidrSets.Subtract(Cidr, Except).Count;
+
+    /// <summary>The same addresses as one member with <see cref="SetExceptions"/>.</summary>
+    public ImmutableSortedSet<PolicyPeer> Listed =>
+        _listed ??= [new PolicyPeer(Cidr), .. Except.Select(except => new PolicyPeer(except) { IsException = true })];
 
     public bool Contains(IpAddress address)
     {

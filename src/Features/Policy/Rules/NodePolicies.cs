@@ -24,6 +24,10 @@ public sealed class NodePolicies
     private readonly HashSet<PolicyPods.Entry> _outdatedPods = [];
     private readonly List<PolicyPods.Entry> _removedPods = [];
     private readonly Dictionary<(string Namespace, string Name), ImmutableArray<NetworkName?>> _heldPods = [];
+    private readonly NamespaceBudgets _budgets;
+
+    /// <param name="namespaceBudget">The entries that each namespace's policies may take; null: unlimited. See <see cref="NamespaceBudgets"/>.</param>
+    public NodePolicies(int? namespaceBudget = null) => _budgets = new NamespaceBudgets(_rules.Sets, _pods) { Limit = namespaceBudget };
 
     /// <summary>The secret that makes new <see cref="PolicyRule.DomainLabel"/>s unpredictable. Set it if the rules become flows.</summary>
     public ImmutableArray<byte> DomainLabelKey { get; init; } = [];
@@ -110,7 +114,19 @@ public sealed class NodePolicies
     }
 
     /// <summary>Sets the members of a <see cref="FollowedSelectors"/> set. Members of other sets are ignored.</summary>
-    public void SetMembers(PeerSelector selector, ImmutableSortedSet<PolicyPeer> members) => _rules.Sets.SetMembers(selector, members);
+    public void SetMembers(PeerSelector selector, ImmutableSortedSet<PolicyPeer> members)
+    {
+        var countBefore = _rules.Sets.CountOf(selector);
+        _rules.Sets.SetMembers(selector, members);
+        _budgets.OnMembersChanged(selector, countBefore);
+    }
+
+    /// <inheritdoc cref="RuleSets.ListsExceptions"/>
+    public void SetListsExceptions(bool listsExceptions)
+    {
+        _rules.Sets.ListsExceptions = listsExceptions;
+        _budgets.MarkAllDirty();
+    }
 
     /// <summary>The cluster's nodes, which rules name by their own addresses.</summary>
     /// <param name="podNetwork">All addresses that pods may have. Without it, the peer <c>outside</c> matches nothing.</param>
@@ -141,6 +157,11 @@ public sealed class NodePolicies
     /// <param name="reason">The object change that caused it, as a sentence.</param>
     public PoliciesChanged ChangeFrom(PolicyState state, string reason)
     {
+        if (_rules.Sets.RestoredCounts is null)
+        {
+            _rules.Sets.RestoredCounts = state.Sets.ToDictionary(set => set.Key, set => set.Value.Count);
+            _budgets.MarkAllDirty();
+        }
         var (rules, removedRules) = UpToDateRules().ChangeFrom(state.Rules, DomainLabelKey, out var haveIdsChanged);
         var (sets, removedSets) = _rules.Sets.ChangeFrom(state.Sets);
         var (pods, removedPods) = _pods.ChangeFrom(state.Pods, haveIdsChanged);
@@ -185,6 +206,11 @@ public sealed class NodePolicies
     private UsedRules UpToDateRules()
     {
         foreach (var pod in _outdatedPods)
+            pod.Policies = pod.Pod is { IsHostNetwork: false } info ? [.. SelectingPolicies(info)] : [];
+        foreach (var pod in _outdatedPods.Concat(_removedPods))
+            _budgets.MarkDirty(pod.Namespace);
+        _outdatedPods.UnionWith(_budgets.Update().SelectMany(_pods.InScope));
+        foreach (var pod in _outdatedPods)
             Replace(pod, RulesOf(pod));
         _removedPods.ForEach(pod => Replace(pod, []));
         _outdatedPods.Clear();
@@ -205,20 +231,23 @@ public sealed class NodePolicies
             .Concat(_heldPods.GetValueOrDefault((pod.Namespace, pod.Name), [])).Append(null).Distinct()
             .Select(network => PodRules.Closed(pod.Namespace, pod.Name, network, _loggedNamespaces.Contains(pod.Namespace)));
 
+    private IEnumerable<SelectingPolicy> SelectingPolicies(PodInfo pod) =>
+        from policy in _bySubject.Matching(pod.Namespace, LabelsOf(pod.Namespace), pod.Labels)
+        let isAudited = policy.Definition.IsAudited || policy.Definition.Ref.Namespace is { } ns && _auditedNamespaces.Contains(ns)
+        from policyNetwork in policy.Networks
+        where IsAttachedTo(pod, policyNetwork)
+        select new SelectingPolicy(policy, policyNetwork, isAudited);
+
     private IEnumerable<PodRules> MatchingRules(PolicyPods.Entry entry, PodInfo pod)
     {
         var networks = new List<PodRules>();
-        foreach (var policy in _bySubject.Matching(pod.Namespace, LabelsOf(pod.Namespace), pod.Labels))
+        foreach (var policy in entry.Policies)
         {
-            foreach (var policyNetwork in policy.Networks.Where(policyNetwork => IsAttachedTo(pod, policyNetwork)))
-            {
-                var rules = networks.Find(n => n.Network == policyNetwork.Network);
-                if (rules is null)
-                    networks.Add(
-                        rules = new PodRules(entry.Namespace, entry.Name, policyNetwork.Network) { LogsDrops = _loggedNamespaces.Contains(entry.Namespace) });
-                rules.Add(policy.Definition, policyNetwork, pod,
-                    policy.Definition.IsAudited || policy.Definition.Ref.Namespace is { } ns && _auditedNamespaces.Contains(ns));
-            }
+            var network = policy.Network.Network;
+            var rules = networks.Find(n => n.Network == network);
+            if (rules is null)
+                networks.Add(rules = new PodRules(entry.Namespace, entry.Name, network) { LogsDrops = _loggedNamespaces.Contains(entry.Namespace) });
+            rules.Add(policy, pod, _budgets.IsOverBudget(policy.Definition.Ref));
         }
         return networks.Where(n => !n.IsEmpty);
     }

@@ -64,4 +64,19 @@ internal sealed class NodePolicy(PolicyDefinition definition, IReadOnlyDictionar
 
 /// <param name="Network">Null: the default network.</param>
 /// <param name="Attachments">The policy's network attachments for this network.</param>
-internal sealed record PolicyNetwork(NetworkName? Network, ImmutableArray<string> Attachments, ImmutableArray<NodeRule> Rules);
+internal sealed record PolicyNetwork(NetworkName? Network, ImmutableArray<string> Attachments, ImmutableArray<NodeRule> Rules)
+{
+    /// <summary>What replaces the rules if they exceed the budget. It fails closed: a direction with a Deny rule denies everything.</summary>
+    public ImmutableArray<NodeRule> OverBudgetRules { get; } =
+    [
+        .. Rules.Where(rule => rule.Content.Action == PolicyAction.Deny).DistinctBy(rule => rule.Content.Direction)
+            .Select(rule => new NodeRule(rule.Content with { Peers = null, Ports = null, HasNamedPorts = false }, rule.Index, [], [], [])),
+    ];
+}
+
+/// <summary>A policy that selects a pod on one network.</summary>
+/// <param name="IsAudited">Whether the policy is in audit mode, by its own annotation or by its namespace's.</param>
+internal readonly record struct SelectingPolicy(NodePolicy Policy, PolicyNetwork Network, bool IsAudited)
+{
+    public PolicyDefinition Definition => Policy.Definition;
+}

@@ -12,6 +12,7 @@ internal sealed class PodRules(string ns, string name, NetworkName? network)
     private readonly SortedSet<PolicyRef> _ingress = [];
     private readonly SortedSet<PolicyRef> _egress = [];
     private readonly HashSet<PolicyRef> _audited = [];
+    private readonly SortedSet<PolicyRef> _overBudget = [];
 
     public string Key { get; } = PodPolicies.KeyOf(ns, name, network);
 
@@ -30,22 +31,24 @@ internal sealed class PodRules(string ns, string name, NetworkName? network)
     public PodPolicies? Cached { get; set; }
 
     /// <summary>Whether the pod is neither awaiting its policies nor isolated, and has no rules.</summary>
-    public bool IsEmpty => !AwaitsPolicies && _ingress.Count == 0 && _egress.Count == 0 && _rules.Count == 0;
+    public bool IsEmpty => !AwaitsPolicies && _ingress.Count == 0 && _egress.Count == 0 && _rules.Count == 0 && _overBudget.Count == 0;
 
     /// <summary>Isolates a pod in both directions until its policies are known.</summary>
     public static PodRules Closed(string ns, string name, NetworkName? network, bool logsDrops) =>
         new(ns, name, network) { AwaitsPolicies = true, LogsDrops = logsDrops };
 
-    /// <param name="isAudited">Whether the policy is in audit mode, by its own annotation or by its namespace's.</param>
-    public void Add(PolicyDefinition policy, PolicyNetwork policyNetwork, PodInfo pod, bool isAudited)
+    public void Add(SelectingPolicy selecting, PodInfo pod, bool isOverBudget)
     {
-        if (isAudited)
+        var policy = selecting.Definition;
+        if (isOverBudget)
+            _overBudget.Add(policy.Ref);
+        if (selecting.IsAudited)
             _audited.Add(policy.Ref);
         if (policy.IsolatesIngress)
             _ingress.Add(policy.Ref);
         if (policy.IsolatesEgress)
             _egress.Add(policy.Ref);
-        foreach (var rule in policyNetwork.Rules)
+        foreach (var rule in isOverBudget ? selecting.Network.OverBudgetRules : selecting.Network.Rules)
             _rules.AddRange(rule.PortsOf(pod).Select(port => (rule, port)));
     }
 
@@ -64,6 +67,7 @@ internal sealed class PodRules(string ns, string name, NetworkName? network)
         {
             IngressPolicies = ingress.IsEmpty ? null : ingress,
             EgressPolicies = egress.IsEmpty ? null : egress,
+            OverBudgetPolicies = _overBudget.Count == 0 ? null : [.. _overBudget],
             // Only an isolated pod has packets dropped because no rule matches.
             LogsDrops = LogsDrops && (isIngressIsolated || isEgressIsolated),
             HasAuditedDomains = Rules.Any(rule => rule.Content.Domain is not null && !IsEnforced(rule.Content)),

@@ -69,6 +69,8 @@ internal sealed class PolicyPods
         /// <summary>Null: its labels are not known.</summary>
         public PodInfo? Pod { get; set; }
 
+        public ImmutableArray<SelectingPolicy> Policies { get; set; } = [];
+
         /// <summary>One entry for each network on which policies apply to the pod.</summary>
         public ImmutableArray<PodRules> Networks { get; set; } = [];
     }

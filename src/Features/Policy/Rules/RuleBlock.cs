@@ -32,6 +32,8 @@ internal sealed class RuleBlock : IEquatable<RuleBlock>
         _hasGateways = direction == PolicyDirection.Ingress && block is { Cidr.PrefixLength: 0, Except.IsEmpty: true };
     }
 
+    public IpBlock Block => _block;
+
     /// <summary>Whether it is one of the <see cref="OutsideSets"/>.</summary>
     public bool IsOutside { get; }
 
@@ -43,12 +45,13 @@ internal sealed class RuleBlock : IEquatable<RuleBlock>
     public static RuleBlock Outside(IpBlock block, PolicyDirection direction) => new(block, direction);
 
     /// <param name="podNetwork">All addresses that pods may have.</param>
-    public ImmutableSortedSet<PolicyPeer> ResolvePeers(ImmutableArray<PeerNode> nodes, ImmutableArray<Cidr> podNetwork)
+    /// <param name="listsExceptions">See <see cref="RuleSets.ListsExceptions"/>.</param>
+    public ImmutableSortedSet<PolicyPeer> ResolvePeers(ImmutableArray<PeerNode> nodes, ImmutableArray<Cidr> podNetwork, bool listsExceptions)
     {
         if (IsOutside)
-            return ResolveOutside(nodes, podNetwork);
+            return ResolveOutside(nodes, podNetwork, listsExceptions);
         if (!_hasNodes)
-            return _block.Peers;
+            return PeersWithout([], listsExceptions);
         var (added, excluded) = (new List<Cidr>(), new List<Cidr>());
         foreach (var node in nodes)
         {
@@ -58,8 +61,7 @@ internal sealed class RuleBlock : IEquatable<RuleBlock>
                     (isIn ? added : excluded).Add(new Cidr(address, address.Width));
             }
         }
-        var peers = excluded.Count == 0 ? _block.Peers : new IpBlock(_block.Cidr, _block.Except.Concat(excluded)).Peers;
-        return peers.Union(added.Select(host => new PolicyPeer(host)));
+        return PeersWithout(excluded, listsExceptions).Union(added.Select(host => new PolicyPeer(host)));
     }
 
     public bool Equals(RuleBlock? other) => other is not null && Name == other.Name;
@@ -68,11 +70,17 @@ internal sealed class RuleBlock : IEquatable<RuleBlock>
 
     public override int GetHashCode() => Name.GetHashCode(StringComparison.Ordinal);
 
-    private ImmutableSortedSet<PolicyPeer> ResolveOutside(ImmutableArray<PeerNode> nodes, ImmutableArray<Cidr> podNetwork)
+    private ImmutableSortedSet<PolicyPeer> PeersWithout(List<Cidr> excluded, bool listsExceptions)
+    {
+        var block = excluded.Count == 0 ? _block : new IpBlock(_block.Cidr, _block.Except.Concat(excluded));
+        return listsExceptions && !_block.Except.IsEmpty ? block.Listed : block.Peers;
+    }
+
+    private ImmutableSortedSet<PolicyPeer> ResolveOutside(ImmutableArray<PeerNode> nodes, ImmutableArray<Cidr> podNetwork, bool listsExceptions)
     {
         if (podNetwork.Any(pods => pods.Contains(_block.Cidr)))
             return [];
-        var peers = new IpBlock(_block.Cidr, _block.Except.Concat(podNetwork.Where(pods => _block.Cidr.Contains(pods)))).Peers;
+        var peers = PeersWithout([.. podNetwork.Where(pods => _block.Cidr.Contains(pods))], listsExceptions);
         var gateways = _hasGateways ? nodes.SelectMany(node => node.Gateways).Where(_block.Contains) : [];
         return peers.Union(gateways.Select(gateway => new PolicyPeer(new Cidr(gateway, gateway.Width))));
     }

@@ -14,6 +14,37 @@ internal sealed class RuleSets
     /// <summary>The sets whose members depend on pods and nodes.</summary>
     public ImmutableSortedSet<PeerSelector> FollowedSelectors { get; private set; } = [];
 
+    /// <summary>Whether a block's set lists its exceptions. Otherwise it has the CIDRs that remain without them, which the last release can read.</summary>
+    public bool ListsExceptions
+    {
+        get;
+        set
+        {
+            field = value;
+            SetNodes(_nodes, _podNetwork);
+        }
+    } = true;
+
+    /// <summary>The sizes of the journal's sets when the agent started. They count until a set's members have arrived.</summary>
+    public Dictionary<string, int>? RestoredCounts { get; set; }
+
+    /// <summary>The number of a followed set's members.</summary>
+    public int CountOf(PeerSelector selector) =>
+        _sets.GetValueOrDefault(selector.ToString())?.Received?.Count ?? RestoredCounts?.GetValueOrDefault(selector.ToString()) ?? 0;
+
+    /// <summary>Follows a set only for <see cref="CountOf"/>. That does not put it into the journal.</summary>
+    public void AcquireCount(PeerSelector selector)
+    {
+        Acquire(selector);
+        _sets[selector.ToString()].CountOnlyRefs++;
+    }
+
+    public void ReleaseCount(PeerSelector selector)
+    {
+        _sets[selector.ToString()].CountOnlyRefs--;
+        Release(selector);
+    }
+
     public void Acquire(NodeRule rule)
     {
         foreach (var selector in rule.Selectors)
@@ -49,6 +80,7 @@ internal sealed class RuleSets
             return;
         var isFirst = set.Received is null;
         set.Received = members;
+        RestoredCounts?.Remove(selector.ToString());
         ComputeMembers(set);
         if (isFirst && selector.ToString() == OutsideSets.Nodes)
             SetNodes(_nodes, _podNetwork);
@@ -76,7 +108,7 @@ internal sealed class RuleSets
         var changed = new List<PeerSetChanged>();
         foreach (var (name, set) in _sets)
         {
-            if (set.Members is null)
+            if (set.Members is null || !set.IsUsed)
                 continue;
             var old = journalled.GetValueOrDefault(name);
             if (old is not null && ReferenceEquals(old, set.SyncedMembers))
@@ -87,7 +119,7 @@ internal sealed class RuleSets
             else
                 set.SyncedMembers = old;
         }
-        ImmutableArray<string> removed = [.. journalled.Keys.Where(name => !_sets.ContainsKey(name))];
+        ImmutableArray<string> removed = [.. journalled.Keys.Where(name => _sets.GetValueOrDefault(name) is not { IsUsed: true })];
         _syncedState = changed.Count == 0 && removed.IsEmpty ? journalled : null;
         return ([.. changed.OrderBy(c => c.Set, StringComparer.Ordinal)], removed);
     }
@@ -109,7 +141,8 @@ internal sealed class RuleSets
         // Until the pod network and the nodes are known, their addresses would count as outside.
         if (set.Block is { IsOutside: true } && (_podNetwork.IsEmpty || _sets.GetValueOrDefault(OutsideSets.Nodes)?.Received is null))
             return;
-        set.Members = set.Block?.ResolvePeers(_nodes, _podNetwork) ?? (set.Selector!.SelectsHosts ? WithNodes(set.Received!, set.Selector) : set.Received);
+        set.Members = set.Block?.ResolvePeers(_nodes, _podNetwork, ListsExceptions)
+            ?? (set.Selector!.SelectsHosts ? WithNodes(set.Received!, set.Selector) : set.Received);
         (set.SyncedMembers, _syncedState) = (null, null);
     }
 
@@ -146,5 +179,11 @@ internal sealed class RuleSets
         public ImmutableSortedSet<PolicyPeer>? SyncedMembers { get; set; }
 
         public int RefCount { get; set; }
+
+        /// <summary>The part of <see cref="RefCount"/> that comes from <see cref="AcquireCount"/>.</summary>
+        public int CountOnlyRefs { get; set; }
+
+        /// <summary>Whether a rule names it.</summary>
+        public bool IsUsed => RefCount > CountOnlyRefs;
     }
 }

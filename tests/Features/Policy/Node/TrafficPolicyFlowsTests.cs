@@ -6,6 +6,7 @@ using Fabric.Messages;
 using Fabric.Node.Tests.Pipeline;
 using Fabric.Ovs.OpenFlow;
 using Fabric.Policy;
+using Fabric.Policy.Agent;
 
 namespace Fabric.Node.Tests.Policies;
 
@@ -14,14 +15,16 @@ public sealed class TrafficPolicyFlowsTests
 {
     private const string DenyPings = """{"action": "Deny", "to": [{"outside": {}}], "ports": [{"protocol": "ICMP", "type": 8}]}""";
 
+    private const string AllowBlock = """{"to": [{"ipBlock": {"cidr": "192.0.2.0/24", "except": ["192.0.2.7/32"]}}]}""";
+
     [Fact]
     public void The_documented_flows_are_planned()
     {
         var documented = File.ReadLines(Path.Combine(AppContext.BaseDirectory, "docs", "ovs-pipeline.md")).SkipWhile(line => line != "```traffic-policy-flows")
             .Skip(1).TakeWhile(line => line != "```").Where(line => !line.StartsWith('#')).Select(Flow.Parse).ToHashSet();
 
-        Assert.Equal(4, documented.Count);
-        Assert.Empty(documented.Except(FlowsOf([DenyPings], [IpAddress.Parse("172.30.0.2")]).Select(flow => flow with { Cookie = 0 })));
+        Assert.Equal(7, documented.Count);
+        Assert.Empty(documented.Except(FlowsOf([DenyPings, AllowBlock], [IpAddress.Parse("172.30.0.2")]).Select(flow => flow with { Cookie = 0 })));
     }
 
     [Fact]
@@ -31,6 +34,41 @@ public sealed class TrafficPolicyFlowsTests
         var nodes = Enumerable.Range(1, 500).Select(node => IpAddress.Parse($"2001:db8::{node}:1"));
 
         Assert.Equal(FlowsOf(rules, []).Length + 500, FlowsOf(rules, [.. nodes]).Length);
+    }
+
+    [Theory]
+    [InlineData("outside", "Allow")]
+    [InlineData("ipBlock", "Allow")]
+    [InlineData("ipBlock", "Deny")]
+    public void An_exception_costs_one_flow(string peer, string action)
+    {
+        Assert.Equal(FlowsOf([RuleWith(1)], []).Length + 1999, FlowsOf([RuleWith(2000)], []).Length);
+
+        string RuleWith(int exceptions) => $$"""{"action": "{{action}}", "to": [{"{{peer}}": {"cidr": "::/0", "except": [{{Hosts(exceptions)}}]} }]}""";
+
+        static string Hosts(int count) => string.Join(',', Enumerable.Range(1, count).Select(host => $"\"2001:db8:{host}::1/128\""));
+    }
+
+    [Fact]
+    public void A_block_with_an_exception_costs_two_flows()
+    {
+        Assert.Equal(FlowsOf([RuleWith(1)], []).Length + 2 * 499, FlowsOf([RuleWith(500)], []).Length);
+
+        static string RuleWith(int blocks) => $$"""{"to": [{{string.Join(',', Enumerable.Range(1, blocks).Select(Block))}}]}""";
+
+        static string Block(int number) => $$"""{"ipBlock": {"cidr": "2001:db8:{{number}}::/48", "except": ["2001:db8:{{number}}::1/128"]} }""";
+    }
+
+    [Fact]
+    public void Blocks_for_which_no_bit_is_left_match_what_remains_of_them()
+    {
+        var sets = Enumerable.Range(0, 3).ToDictionary(i => $"s{i}", i => new IpBlock(Cidr.Parse("10.0.0.0/30"), [Cidr.Parse($"10.0.0.{i}/32")]).Listed);
+
+        var marks = new ExceptionMarks(sets, OxmField.Registers[14][4, 5]);
+
+        Assert.Equal([(PolicyPeer.Parse("10.0.0.0/30"), OxmField.Registers[14][5, 5])], marks.PeersOf("s1"));
+        Assert.Equal([(PolicyPeer.Parse("10.0.0.0/31"), null), (PolicyPeer.Parse("10.0.0.3/32"), null)], marks.PeersOf("s2"));
+        Assert.Equal(["10.0.0.0/32", "10.0.0.1/32"], marks.Lookup().Select(exception => $"{exception.Block}"));
     }
 
     private static ImmutableArray<Flow> FlowsOf(string[] rules, ImmutableArray<IpAddress> nodes)

@@ -96,6 +96,27 @@ public sealed class TrafficPolicyFollowerTests
         Assert.Null(await node.AddAsync(node.PodRef("db-0"), "10.244.1.5"));
     });
 
+    [Fact]
+    public void Exceptions_that_the_earlier_format_multiplies_are_reported_as_over_budget_until_the_upgrade_is_final() => PolicyNode.Run(async node =>
+    {
+        var exceptions = string.Join(',', Enumerable.Range(1, 1000).Select(host => $"'2001:db8:{host}::1/128'"));
+        node.PutPolicy("large", $"{{ipBlock: {{cidr: '::/0', except: [{exceptions}]}} }}");
+        node.PutPolicy("small", "{ipBlock: {cidr: 10.0.0.0/8, except: [10.0.0.0/9]} }");
+        node.PutPod("db-0", "app: db");
+        await node.SettleAsync();
+
+        Assert.Equal("10.128.0.0/9", $"{Assert.Single(Assert.Single(node.State.Sets).Value)}");
+        Assert.Equal("large", Assert.Single(node.Follower.GetStatus().Faults).Policy.Name);
+        var events = await new SimulatedKubernetesApi(node.Api.Api.State).ListAsync(EventObject.Resource, ObjectQuery.All, 0, null, null, default);
+        Assert.Contains("exceeds the budget of 50000 entries on node node-a", Assert.Single(events.Items).Message, StringComparison.Ordinal);
+
+        await node.Fold.Journal.RaiseLevelAsync(PolicyFeature.ExceptionLevel, default);
+        await node.SettleAsync();
+
+        Assert.Equal([2, 1001], node.State.Sets.Values.Select(set => set.Count).Order());
+        Assert.Empty(node.Follower.GetStatus().Faults);
+    });
+
     private static void Install(PolicyNode node, string spec = DbSpec)
     {
         node.Apply(File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "crds", "trafficpolicies.yaml")));

@@ -102,7 +102,7 @@ public sealed class NodePoliciesTests
     {
         _cluster.Policy(NetworkPolicy("shop/p", """{"ingress": [{"from": [{"ipBlock": {"cidr": "10.0.0.0/8", "except": ["10.0.0.0/9"]}}]}]}""")).Settle();
         Assert.Empty(_cluster.Policies.FollowedSelectors);
-        Assert.Equal("10.128.0.0/9", Assert.Single(_cluster.State.Sets["10.0.0.0/8 except 10.0.0.0/9"]).ToString());
+        Assert.Equal("except 10.0.0.0/9, 10.0.0.0/8", string.Join(", ", _cluster.State.Sets["10.0.0.0/8 except 10.0.0.0/9"]));
     }
 
     [Fact]

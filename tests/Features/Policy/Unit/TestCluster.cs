@@ -7,14 +7,14 @@ using Fabric.Messages;
 namespace Fabric.Policy.Tests;
 
 /// <summary>A cluster whose pods are all on one node, and whose connections are judged by the state that its policies lead to.</summary>
-internal sealed class TestCluster
+internal sealed class TestCluster(int? namespaceBudget = null)
 {
     private readonly SortedDictionary<string, PodInfo> _pods = new(StringComparer.Ordinal);
     private readonly List<PeerNode> _nodes = [];
     private ImmutableArray<Cidr> _podNetwork = [];
     private long _sequenceNr;
 
-    public NodePolicies Policies { get; } = new();
+    public NodePolicies Policies { get; } = new(namespaceBudget);
 
     public PeerIndex Peers { get; } = new();
 
@@ -181,6 +181,7 @@ internal sealed class TestCluster
         return rule.Peers is not { } sets
             || sets.Any(set => Has(set) && !(OutsideSets.IsOutside(set) && Has(OutsideSets.Nodes)));
 
-        bool Has(string set) => State.Sets[set].Any(peer => peer.Block.Contains(other) && (peer.Port is null || peer.Port == port));
+        bool Has(string set) => State.Sets[set].Any(peer => !peer.IsException && peer.Block.Contains(other) && (peer.Port is null || peer.Port == port)
+            && !State.Sets[set].Any(except => except.IsException && except.Block.Contains(other) && except.Block.PrefixLength > peer.Block.PrefixLength));
     }
 }

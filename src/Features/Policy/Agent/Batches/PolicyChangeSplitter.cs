@@ -46,8 +46,8 @@ internal static class PolicyChangeSplitter
                 yield return (set.Set.Length + 40, part => part with { Sets = part.Sets.Add(set) });
             var removed = set.Removed.Chunk(MaxPeersPerPart).Select(peers => Piece(peers, part => WithPeers(part, set.Set, [], [.. peers])));
             var added = set.Added.Chunk(MaxPeersPerPart).Select(peers => Piece(peers, part => WithPeers(part, set.Set, [.. peers], [])));
-            // The restricting half comes first.
-            foreach (var piece in removed.Concat(added))
+            // The restricting half comes first. But a block with its exceptions, which sort before it, has the same addresses as the CIDRs that it replaces.
+            foreach (var piece in set.Added is [{ IsException: true }, ..] ? added.Concat(removed) : removed.Concat(added))
                 yield return piece;
 
             (int, Func<PoliciesChanged, PoliciesChanged>) Piece(PolicyPeer[] peers, Func<PoliciesChanged, PoliciesChanged> add) =>

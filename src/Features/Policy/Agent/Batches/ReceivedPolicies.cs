@@ -8,9 +8,10 @@ namespace Fabric.Policy.Agent;
 /// <param name="follow">Subscribes to the members of exactly these selectors.</param>
 /// <param name="membersOf">Returns a selector's members; null while they are not known.</param>
 internal sealed class ReceivedPolicies(
-    Action<ImmutableSortedSet<PeerSelector>> follow, Func<PeerSelector, ImmutableSortedSet<PolicyPeer>?> membersOf, TimeProvider time)
+    Action<ImmutableSortedSet<PeerSelector>> follow, Func<PeerSelector, ImmutableSortedSet<PolicyPeer>?> membersOf, TimeProvider time,
+    int? namespaceBudget = null)
 {
-    private readonly NodePolicies _policies = new() { DomainLabelKey = [.. RandomNumberGenerator.GetBytes(32)] };
+    private readonly NodePolicies _policies = new(namespaceBudget) { DomainLabelKey = [.. RandomNumberGenerator.GetBytes(32)] };
     private readonly List<Action> _queued = [];
 
     /// <summary>When each followed selector was requested whose members have not arrived.</summary>
@@ -80,6 +81,15 @@ internal sealed class ReceivedPolicies(
             return;
         _journalledSelectors = [];
         follow(FollowedSelectors);
+    }
+
+    /// <summary>Turned off before the first policy with exceptions, if the journal can't list them yet, and on when it can.</summary>
+    public void SetListsExceptions(bool listsExceptions)
+    {
+        if (listsExceptions)
+            Enqueue(new ChangedObject("the upgrade was finalized"), policies => policies.SetListsExceptions(true));
+        else
+            _policies.SetListsExceptions(false);
     }
 
     /// <summary>Adds the queued changes to the batch, and subscribes to the selectors that they need.</summary>

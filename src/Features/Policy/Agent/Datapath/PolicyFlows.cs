@@ -67,9 +67,13 @@ internal static class PolicyFlows
         direction == PolicyDirection.Egress ? PolicyLayout.EgressRound : PolicyLayout.IngressRound;
 
     /// <summary>The peer clauses for one member of the rule's address sets.</summary>
-    internal static IEnumerable<PolicyFlowPart> ForPeer(PolicyRule rule, RulePosition position, string set, PolicyPeer peer, bool isUserspace)
+    /// <param name="mark">The bit that is set for the member's exceptions; null if it has none.</param>
+    internal static IEnumerable<PolicyFlowPart> ForPeer(
+        PolicyRule rule, RulePosition position, string set, PolicyPeer peer, bool isUserspace, Subfield? mark = null)
     {
         var addresses = PolicyMatches.Peer(rule.Direction, peer.Block);
+        if (mark is { } isExcepted)
+            addresses = addresses.Reg(isExcepted, 0);
         if (OutsideSets.IsOutside(set))
             addresses = addresses.Reg(NodeMarks.BitOf(rule.Direction), 0);
         return ToNamedPort(addresses, rule, peer.Port, isUserspace).Select(match => Clause(PolicyOwner.Of(peer.Block), rule, position, match, 2));

@@ -26,6 +26,8 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
     private bool _hasNodeParts;
     private ulong? _cookie;
 
+    private ExceptionPlan Exceptions => field ??= new ExceptionPlan(_flows, _isUserspace);
+
     /// <summary>Updates the policy flows in a plan to match a state.</summary>
     /// <param name="listening">See <see cref="PolicyFlowSource.ListeningPorts"/>.</param>
     /// <param name="translations">See <see cref="PolicyFlowSource.HostTranslations"/>.</param>
@@ -112,6 +114,8 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
         }
         if (changed.Count > 0 || !ReferenceEquals(before, _roundByRule))
             PlanRounds();
+        if (changed.Count > 0 || !ReferenceEquals(current.Sets, _policies.Sets))
+            changed.UnionWith(Exceptions.Update(_rules.Values.Select(planned => (planned.Rule, planned.Position)), current));
         return changed;
     }
 
@@ -156,17 +160,27 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
             foreach (var set in (rule.Rule.Peers ?? []).Distinct())
             {
                 if (!changes.TryGetValue(set, out var change))
-                    changes[set] = change = SetDifference.Between(_policies, current, set);
+                    changes[set] = change = PlainDifference(current, set);
                 _flows.Remove(change.Removed.SelectMany(p => PolicyFlows.ForPeer(rule.Rule, rule.Position, set, p, _isUserspace)));
                 _flows.Add(change.Added.SelectMany(p => PolicyFlows.ForPeer(rule.Rule, rule.Position, set, p, _isUserspace)));
             }
         }
     }
 
+    private (ImmutableArray<PolicyPeer> Added, ImmutableArray<PolicyPeer> Removed) PlainDifference(PolicyState current, string set)
+    {
+        var hasExceptions = _policies.Sets.GetValueOrDefault(set, []).HasExceptions() || current.Sets.GetValueOrDefault(set, []).HasExceptions();
+        return hasExceptions ? ([.. PlainMembers(current.Sets, set)], [.. PlainMembers(_policies.Sets, set)]) : SetDifference.Between(_policies, current, set);
+    }
+
+    /// <summary>Empty for a set with exceptions, which <see cref="ExceptionPlan"/> plans.</summary>
+    private static ImmutableSortedSet<PolicyPeer> PlainMembers(ImmutableSortedDictionary<string, ImmutableSortedSet<PolicyPeer>> sets, string set) =>
+        sets.TryGetValue(set, out var members) && !members.HasExceptions() ? members : [];
+
     private IEnumerable<PolicyFlowPart> PartsOf(PlannedRule rule, ImmutableSortedDictionary<string, ImmutableSortedSet<PolicyPeer>> sets) =>
         PolicyFlows.ForRule(rule.Rule, rule.Position).Concat(_isUserspace ? PolicyFlows.ForLaterFragments(rule.Rule, rule.Position) : [])
             .Concat((rule.Rule.Peers ?? []).Distinct()
-                .SelectMany(set => sets.GetValueOrDefault(set, []).SelectMany(peer => PolicyFlows.ForPeer(rule.Rule, rule.Position, set, peer, _isUserspace))));
+                .SelectMany(set => PlainMembers(sets, set).SelectMany(peer => PolicyFlows.ForPeer(rule.Rule, rule.Position, set, peer, _isUserspace))));
 
     private void PlanPods(NodeState state, HashSet<uint> changed, bool samePolicies)
     {
@@ -189,6 +203,7 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
             var (listening, filtered) = (_listeningPorts.GetValueOrDefault(attachment), PolicyFlows.FilteredDirections(policies, id => PositionOf(id)?.Rule));
             var zone = (ushort)state.ZoneOf(port, bridge)!.Value;
             var parts = port.Addresses.SelectMany(a => PolicyFlows.ForPod(policies, vni, a.Address, PositionOf, _isUserspace)
+                .Concat(Exceptions.ForPod(policies, vni, a.Address))
                 .Concat(MidStreamFlows.ForPod(filtered, zone, a.Address, listening))).ToImmutableArray();
             _pods[attachment] = new PlannedPod(port.Request!, vni, policies, listening, parts);
             _flows.Add(parts);

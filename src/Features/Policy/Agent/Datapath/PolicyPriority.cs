@@ -26,6 +26,9 @@ internal static class PolicyPriority
         /// <summary>Marks a node's address for the rules with the peer <c>outside</c>, and searches the table again.</summary>
         public const ushort MarkNode = 65_530;
 
+        /// <summary>Marks the IP blocks that except the peer, and searches the table again.</summary>
+        public const ushort MarkExceptions = 65_520;
+
         /// <summary>The Deny rules of TrafficPolicies count down from here, to <see cref="DenyRuleMin"/>.</summary>
         public const ushort DenyRuleMax = 65_500;
         public const ushort DenyRuleMin = 65_001;
@@ -45,6 +48,12 @@ internal static class PolicyPriority
         public const ushort NextRound = 1;
     }
 
+    /// <summary>An exception's priority is its prefix length.</summary>
+    public static class PolicyException
+    {
+        public const ushort Shortest = 1, Longest = 128;
+    }
+
     internal static Reservations PolicyPriorities(this Reservations reservations) => reservations
         .Priorities(PipelineTable.ConntrackState, ConntrackState.MidStream)
         .Priorities(PipelineTable.MidStream, MidStream.FromServer, MidStream.ToServer, MidStream.ToClient)
@@ -53,5 +62,6 @@ internal static class PolicyPriority
         .PriorityRange(PipelineTable.EgressDefault, Rules.NextRound, Rules.OwnNode)
         .PriorityRange(PipelineTable.IngressAdmin, Rules.NextRound, Rules.OwnNode)
         .PriorityRange(PipelineTable.IngressPolicy, Rules.NextRound, Rules.MarkNode)
+        .PriorityRange(PolicyLayout.ExceptionTable, PolicyException.Shortest, PolicyException.Longest)
         .PriorityRange(PipelineTable.IngressDefault, Rules.NextRound, Rules.OwnNode);
 }

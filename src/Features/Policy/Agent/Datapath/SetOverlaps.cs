@@ -4,7 +4,7 @@ using Fabric.Messages;
 namespace Fabric.Policy.Agent;
 
 /// <summary>Determines which address sets overlap. The cost of a changed set is proportional to its new members.</summary>
-/// <remarks>The members' ports are ignored, so two disjoint sets may be reported as overlapping.</remarks>
+/// <remarks>Exceptions and the members' ports are ignored, so two disjoint sets may be reported as overlapping.</remarks>
 internal sealed class SetOverlaps
 {
     private readonly Dictionary<(string, string), Overlap> _cache = [];
@@ -38,12 +38,12 @@ internal sealed class SetOverlaps
         if (cached is not { Pair: null } || !ReferenceEquals(cached.First, _previous.Sets.GetValueOrDefault(one))
             || !ReferenceEquals(cached.Second, _previous.Sets.GetValueOrDefault(other)))
             return Find(a, b);
-        foreach (var added in SetDifference.Between(_previous, _current, one).Added)
+        foreach (var added in SetDifference.Between(_previous, _current, one).Added.Where(IsMember))
         {
             if (Find(added.Block, b) is { } found)
                 return (added, found);
         }
-        foreach (var added in SetDifference.Between(_previous, _current, other).Added)
+        foreach (var added in SetDifference.Between(_previous, _current, other).Added.Where(IsMember))
         {
             if (Find(added.Block, a) is { } found)
                 return (found, added);
@@ -51,11 +51,13 @@ internal sealed class SetOverlaps
         return null;
     }
 
+    private static bool IsMember(PolicyPeer peer) => !peer.IsException;
+
     /// <summary>Walks both sets in parallel. They are sorted by the first address of each CIDR.</summary>
     private static (PolicyPeer, PolicyPeer)? Find(ImmutableSortedSet<PolicyPeer> a, ImmutableSortedSet<PolicyPeer> b)
     {
-        using var one = a.GetEnumerator();
-        using var other = b.GetEnumerator();
+        using var one = a.Where(IsMember).GetEnumerator();
+        using var other = b.Where(IsMember).GetEnumerator();
         var hasMore = one.MoveNext() && other.MoveNext();
         while (hasMore)
         {

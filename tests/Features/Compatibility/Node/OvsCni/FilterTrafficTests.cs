@@ -37,6 +37,10 @@ public sealed class FilterTrafficTests
         await MustReachOnlyAsync(lab.Other, Address, open: [80], closed: []);
         await MustReachOnlyAsync(lab.Other, AddressV6, open: [], closed: [80]);
 
+        await lab.ApplyAsync(Isolated(ingress: true, egress: false), [Ingress(1, ["all but other"]), Ingress(2, ["all but far"], "tcp/81")]);
+        foreach (var address in (string[])[Address, AddressV6])
+            await MustReachOnlyAsync(lab.Other, address, open: [81], closed: [80]);
+
         var namedPort = Isolated(ingress: true, egress: false) with { Rules = [new AppliedRule(1, new PortRange(PortRange.Tcp, 90))] };
         await lab.ApplyAsync(namedPort, [Ingress(1, null) with { HasNamedPorts = true }]);
         await MustReachOnlyAsync(lab.Other, Address, open: [90], closed: [80]);

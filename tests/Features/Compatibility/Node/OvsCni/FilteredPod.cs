@@ -61,6 +61,8 @@ internal sealed class FilteredPod : IDisposable
         var sets = ImmutableDictionary<string, ImmutableSortedSet<PolicyPeer>>.Empty
             .Add("other", Set("192.0.2.2/32", "192.0.2.0/24", "2001:db8::2/128"))
             .Add("far", Set("198.51.100.0/24", "2001:db8:1::/48"))
+            .Add("all but other", Set("0.0.0.0/0", "except 192.0.2.2/32", "::/0", "except 2001:db8::/64"))
+            .Add("all but far", Set("0.0.0.0/0", "except 198.51.100.0/24", "::/0", "except 2001:db8::3/128"))
             .Add("everywhere", Set("0.0.0.0/0"))
             .Add("with a port", Set("192.0.2.2/32 tcp/70", "2001:db8::2/128 tcp/70"));
         var filter = new PortFilter(policies, rules, sets, IsMirrorOutput: false);

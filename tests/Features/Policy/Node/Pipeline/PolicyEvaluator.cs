@@ -41,7 +41,8 @@ internal sealed class PolicyEvaluator(NodeState state)
         return IsPort(applied.Port) && (rule.Ports is not { } ports || ports.Any(p => IsPort(p)))
             && (rule.Peers is not { } sets || sets.Any(set => Has(set) && !(set.StartsWith("outside", StringComparison.Ordinal) && Has("from nodes"))));
 
-        bool Has(string set) => state.Policies.Sets[set].Any(peer => peer.Block.Contains(other) && IsPort(peer.Port));
+        bool Has(string set) => state.Policies.Sets[set].Any(peer => !peer.IsException && peer.Block.Contains(other) && IsPort(peer.Port)
+            && !state.Policies.Sets[set].Any(except => except.IsException && except.Block.Contains(other) && except.Block.PrefixLength > peer.Block.PrefixLength));
 
         // Every ICMP packet here is a ping.
         bool IsPort(PortRange? port) => port?.Contains(connection.Protocol, connection.Protocol switch { 1 => 8, 58 => 128, _ => connection.Port }) != false;

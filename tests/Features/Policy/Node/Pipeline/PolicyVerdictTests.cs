@@ -154,7 +154,7 @@ public sealed class PolicyVerdictTests
     {
         var policies = plan.Compute(state).Values.SelectMany(f => f).Select(f => f.Flow).Where(f =>
             (PipelineTable)f.Table is PipelineTable.EgressAdmin or PipelineTable.EgressPolicy or PipelineTable.EgressDefault
-                or PipelineTable.IngressAdmin or PipelineTable.IngressPolicy or PipelineTable.IngressDefault);
+                or PipelineTable.IngressAdmin or PipelineTable.IngressPolicy or PipelineTable.IngressDefault or PolicyLayout.ExceptionTable);
         string[] around =
         [
             "in_port=1,ip actions=set_field:7000->reg2,ct(table=85,zone=5)", "in_port=1,ipv6 actions=set_field:7000->reg2,ct(table=85,zone=5)",

@@ -14,6 +14,12 @@ internal sealed class RandomPolicies(int seed)
 
     private static readonly string[] Sets = ["s0", "s1", "s2", "outside s3"];
 
+    /// <summary>Like the peer outside, exceptions are only in the sets of the tier NetworkPolicy.</summary>
+    private static readonly string[] SetsWithExceptions = ["s2", "outside s3"];
+
+    private static readonly string[] Exceptions =
+        ["10.244.2.5/32", "10.244.2.4/30", "10.244.0.0/16", "10.244.1.12/32", "198.51.100.0/25", "fd00:10:244:2::5/128", "fd00::/8"];
+
     private static readonly string[] IcmpTypes = ["icmp", "icmp/8", "icmp/13", "icmp/0", "icmpv6", "icmpv6/128", "icmpv6/139"];
 
     private static readonly string[] Nodes = ["198.51.100.9/32", "172.30.0.1/32", "2001:db8::1/128"];
@@ -97,8 +103,9 @@ internal sealed class RandomPolicies(int seed)
     private PeerSetChanged Changed(string set, ImmutableSortedSet<PolicyPeer> members)
     {
         ImmutableArray<PolicyPeer> removed = [.. members.Where(_ => One(3))];
+        var exceptions = Exceptions.Where(_ => SetsWithExceptions.Contains(set) && _forms.Next(6) == 0).Select(block => PolicyPeer.Parse($"except {block}"));
         return new PeerSetChanged(set, [.. Enumerable.Range(0, _random.Next(3)).Select(_ =>
-            new PolicyPeer(Cidr.Parse(Of(Blocks)), One(5) ? Port() : null)).Except(removed)], removed);
+            new PolicyPeer(Cidr.Parse(Of(Blocks)), One(5) ? Port() : null)).Concat(exceptions).Except(removed)], removed);
     }
 
     private PolicyRule Rule()
@@ -108,11 +115,11 @@ internal sealed class RandomPolicies(int seed)
         var tier = Of(PolicyTier.Admin, PolicyTier.NetworkPolicy, PolicyTier.NetworkPolicy, PolicyTier.Baseline);
         var isNetworkPolicy = tier == PolicyTier.NetworkPolicy;
         var action = _forms.Next(3) == 0 ? PolicyAction.Deny : PolicyAction.Accept;
-        return new PolicyRule(id, new PolicyRef(isNetworkPolicy ? "NetworkPolicy" : "ClusterNetworkPolicy", null, $"p{_random.Next(99)}"), "rules[0]",
+        var ns = isNetworkPolicy && _forms.Next(3) > 0 ? "default" : null;
+        return new PolicyRule(id, new PolicyRef(isNetworkPolicy ? "NetworkPolicy" : "ClusterNetworkPolicy", ns, $"p{_random.Next(99)}"), "rules[0]",
             Of(PolicyDirection.Ingress, PolicyDirection.Egress), tier, isNetworkPolicy ? 0 : (int)id * (seed % 2 == 0 ? 1 : 1_000_000),
             isNetworkPolicy ? action : Of(PolicyAction.Accept, PolicyAction.Deny, PolicyAction.Pass), null,
-            // Only TrafficPolicies have the peer outside.
-            One(3) ? null : [.. Sets.Where(set => One(3) && (isNetworkPolicy || !OutsideSets.IsOutside(set)))],
+            One(3) ? null : [.. Sets.Where(set => One(3) && (isNetworkPolicy || !SetsWithExceptions.Contains(set)))],
             One(2) ? null : [.. Enumerable.Range(0, _random.Next(3)).Select(_ => OrIcmp(Port()))]);
     }
 

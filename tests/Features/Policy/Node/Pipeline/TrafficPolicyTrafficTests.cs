@@ -108,6 +108,28 @@ public sealed class TrafficPolicyTrafficTests(PipelineLab lab) : IClassFixture<P
     }
 
     [SkippableFact]
+    public async Task An_exception_counts_only_for_its_own_rule()
+    {
+        await ApplyAsync($$"""  "ingress": [{"from": {{AllExcept(lab.Pod1B)}} }, {"from": {{AllExcept(lab.Pod2A)}}, "ports": [{"port": 8080}]}]  """);
+        foreach (var v6 in s_families)
+        {
+            lab.Pod2A.Namespace.MustPing(lab.Pod1A.Address(v6));
+            Assert.Equal($"1A {lab.Pod1B.Address(v6)}", await LabTraffic.AskAsync(lab.Pod1B.Namespace, lab.Pod1A.Address(v6), 8080));
+            Assert.False(lab.Pod1B.Namespace.Pings(lab.Pod1A.Address(v6)));
+        }
+
+        await ApplyAsync($$"""  "isolate": [], "egress": [{"action": "Deny", "to": {{AllExcept(lab.Pod1B)}} }]  """);
+        foreach (var v6 in s_families)
+        {
+            lab.Pod1A.Namespace.MustPing(lab.Pod1B.Address(v6));
+            Assert.False(lab.Pod1A.Namespace.Pings(lab.Pod2A.Address(v6)));
+        }
+
+        static string AllExcept(PipelinePod pod) =>
+            $$"""[{"ipBlock": {"cidr": "0.0.0.0/0", "except": ["{{pod.V4}}/32"]} }, {"ipBlock": {"cidr": "::/0", "except": ["{{pod.V6}}/128"]} }]""";
+    }
+
+    [SkippableFact]
     public async Task An_api_server_on_another_node_is_reached_and_reaches_a_webhook()
     {
         _peers.SetApiServers("kubernetes", [IpAddress.Parse(lab.Node2.Address)]);

@@ -41,6 +41,7 @@ internal static class PolicyStateJudge
         return own && ports && (rule.Peers is not { } sets
             || sets.Any(set => Has(set) && !(OutsideSets.IsOutside(set) && Has(OutsideSets.Nodes))));
 
-        bool Has(string set) => state.Sets[set].Any(p => p.Block.Contains(peer) && p.Port?.Contains(protocol, port) != false);
+        bool Has(string set) => state.Sets[set].Any(p => !p.IsException && p.Block.Contains(peer) && p.Port?.Contains(protocol, port) != false
+            && !state.Sets[set].Any(except => except.IsException && except.Block.Contains(peer) && except.Block.PrefixLength > p.Block.PrefixLength));
     }
 }

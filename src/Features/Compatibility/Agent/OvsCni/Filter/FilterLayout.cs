@@ -10,6 +10,8 @@ internal static class FilterLayout
 
     public const byte Classify = 0, Direction = 1, MidStreamReply = 2, Connection = 3, IngressRules = 4, EgressRules = 5, Output = 6;
 
+    public const byte IngressExceptions = 7, EgressExceptions = 8;
+
     /// <summary>The destination port of the packet's connection.</summary>
     public static Subfield ServerPort { get; } = new(OxmField.Registers[4], 0, 16);
 
@@ -20,6 +22,12 @@ internal static class FilterLayout
 
     /// <summary>Set if the packet begins a connection, which conntrack is to keep if the rules allow it.</summary>
     public static Subfield Begins { get; } = new(OxmField.Registers[4], 25, 1);
+
+    /// <summary>A bit for each IP block that excepts the peer.</summary>
+    public static Subfield ExceptionBits { get; } = new(OxmField.Registers[5], 0, 31);
+
+    /// <summary>Set once the peer has been looked up among the exceptions.</summary>
+    public static Subfield HasExceptionBits { get; } = new(OxmField.Registers[5], 31, 1);
 
     /// <summary>The first bits of the address at the connection's other end, which is stored in xxreg0.</summary>
     public static Subfield Peer(bool v6, int? prefixLength = null)

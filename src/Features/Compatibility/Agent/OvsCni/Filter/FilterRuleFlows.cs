@@ -9,7 +9,7 @@ namespace Fabric.Compatibility.Agent;
 /// <summary>The flows of a filter bridge for the allow rules of one direction. Their number grows with the sum of peers and ports.</summary>
 internal static class FilterRuleFlows
 {
-    private const ushort AllowPriority = 200, ClausePriority = 100;
+    private const ushort MarkPriority = 300, AllowPriority = 200, ClausePriority = 100;
 
     public static IEnumerable<Flow> Of(PortFilter filter, PolicyDirection direction)
     {
@@ -18,12 +18,15 @@ internal static class FilterRuleFlows
             return [Allow(Match.Any)];
         var allowed = new List<Match>();
         var clauses = new List<(Match Match, FlowAction Clause)>();
-        foreach (var rule in filter.Rules.Where(r => r.Direction == direction))
+        var rules = filter.Rules.Where(r => r.Direction == direction).ToArray();
+        var sets = rules.SelectMany(rule => rule.Peers ?? []).Distinct().ToDictionary(set => set, set => filter.Sets[set]);
+        var marks = new ExceptionMarks(sets, ExceptionBits);
+        foreach (var rule in rules)
         {
-            var members = (rule.Peers ?? []).SelectMany(set => filter.Sets[set]).ToArray();
+            var members = (rule.Peers ?? []).SelectMany(marks.PeersOf).Select(member => (member.Peer.Port, Match: ToPeer(member.Peer, member.Mark))).ToArray();
             // The named port of an egress rule has a number for each peer.
-            allowed.AddRange(members.Where(peer => peer.Port is not null).SelectMany(peer => ToPorts(ToPeer(peer.Block), peer.Port!.Value)));
-            var peers = members.Where(peer => peer.Port is null).Select(peer => ToPeer(peer.Block));
+            allowed.AddRange(members.Where(peer => peer.Port is not null).SelectMany(peer => ToPorts(peer.Match, peer.Port!.Value)));
+            var peers = members.Where(peer => peer.Port is null).Select(peer => peer.Match);
             var namedPorts = filter.Pod.Rules.Where(applied => applied.Rule == rule.Id).Select(applied => applied.Port).OfType<PortRange>();
             var ports = (rule.Ports ?? []).Concat(namedPorts).SelectMany(range => ToPorts(Match.Any, range));
             var hasPorts = rule.Ports is not null || rule.HasNamedPorts;
@@ -44,12 +47,25 @@ internal static class FilterRuleFlows
         }
         return
         [
+            .. ExceptionFlows(marks, direction),
             .. allowed.Distinct().Select(Allow),
             .. clauses.Distinct().GroupBy(c => c.Match, c => c.Clause).Select(same => FilterFlows.New(table, ClausePriority, same.Key, [.. same])),
         ];
 
         Flow Allow(Match match) => FilterFlows.New(table, AllowPriority, match, FlowAction.GotoTable(Output));
     }
+
+    /// <summary>Looks the peer up among the exceptions, and then searches the rules' table again.</summary>
+    private static IEnumerable<Flow> ExceptionFlows(ExceptionMarks marks, PolicyDirection direction)
+    {
+        var (rules, exceptions) = (RulesOf(direction), direction == PolicyDirection.Ingress ? IngressExceptions : EgressExceptions);
+        Flow[] lookup = [.. marks.Lookup().Select(exception => FilterFlows.New(exceptions, exception.Priority, ToPeer(exception.Block), exception.Mark))];
+        var start = FilterFlows.New(rules, MarkPriority, Match.Any.Reg(HasExceptionBits, 0),
+            FlowAction.Load(HasExceptionBits, 1), FlowAction.Resubmit(exceptions), FlowAction.Resubmit(rules));
+        return lookup.Length == 0 ? [] : [start, .. lookup];
+    }
+
+    private static Match ToPeer(PolicyPeer peer, Subfield? mark) => mark is { } isExcepted ? ToPeer(peer.Block).Reg(isExcepted, 0) : ToPeer(peer.Block);
 
     private static Match ToPeer(Cidr block)
     {
