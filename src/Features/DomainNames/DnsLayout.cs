@@ -36,7 +36,7 @@ public sealed class DnsLayout : IFeatureTables
     /// </summary>
     public static Subfield IsResent { get; } = OxmField.Registers[0][19, 19];
 
-    /// <summary>The cookie of the lease flows and of the flows for resolved addresses. Neither are journalled.</summary>
+    /// <summary>The cookie of the flows for leases, throttles and resolved addresses. None of them is journalled.</summary>
     public static ulong Cookie { get; } = new Cookie(FlowKind.Unplanned, (ulong)CookieCause.Of(new PersistenceId(DnsEvents.Kind, "all")).Id).Value;
 
     public IEnumerable<FeatureTable> Tables => [new(LeaseTable, "DnsLease"), new(AnswerTable, "DnsAnswer"), new(CopyTable, "DnsCopy")];

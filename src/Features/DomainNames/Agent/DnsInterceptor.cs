@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using Fabric.Actors;
 using Fabric.Agent.Base;
 using Fabric.Agent.CniServer;
@@ -19,9 +18,6 @@ namespace Fabric.DomainNames.Agent;
 internal sealed class DnsInterceptor(DnsOptions options, DnsConnector connect, AnswerLearner learner, DnsRecorder recorder, TrustedResolvers resolvers,
     ConnectionScanner scanner, NodeProjection projection, TimeProvider time, ILogger<DnsInterceptor> log) : IAgentPart, IAddStep
 {
-    /// <summary>The limit for packets that queue up while the event loop is busy. Further packets are dropped.</summary>
-    private const int MaxQueued = 8192;
-
     private static readonly TimeSpan s_renewInterval = TimeSpan.FromMilliseconds(500), s_addTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>The delay between batches while a pod exceeds its rate limit for new addresses.</summary>
@@ -33,7 +29,7 @@ internal sealed class DnsInterceptor(DnsOptions options, DnsConnector connect, A
     private readonly SynchronizationContext _loop = SynchronizationContext.Current
         ?? throw new InvalidOperationException("the DNS interceptor must be created on the event loop that it runs on");
 
-    private readonly ConcurrentQueue<ReceivedPacket> _queue = [];
+    private readonly PacketInbox _inbox = new();
     private readonly LossMonitor _losses = new(learner.RecordLoss, time);
     private readonly AsyncSignal _wake = new();
     private readonly ChangeSignal _leaseRenewed = new();
@@ -45,10 +41,13 @@ internal sealed class DnsInterceptor(DnsOptions options, DnsConnector connect, A
     private TimeSpan _leaseEnd;
 
     private bool _isLoaded, _hasRecovered, _isResyncDue;
-    private int _isWoken, _droppedPackets;
+    private int _isWoken;
 
     /// <summary>Receives how long each held packet was in the agent.</summary>
     public Action<TimeSpan>? Delivered { get; set; }
+
+    /// <summary>Whether the pods' meters exist, which a <see cref="FloodThrottle"/> needs.</summary>
+    public Func<bool> HasMeters { get; set; } = () => true;
 
     /// <summary>Why answers are not read, or their flows not installed; null if they are.</summary>
     public string? Fault { get; private set; }
@@ -188,16 +187,12 @@ internal sealed class DnsInterceptor(DnsOptions options, DnsConnector connect, A
         var (now, startedAt) = (time.GetUtcNow(), Elapsed);
         ForgetStreamsIfLeaseLapsed();
         learner.Update(projection.State, _programmedPolicies, now);
-        if (Interlocked.Exchange(ref _droppedPackets, 0) is > 0 and var dropped)
-        {
-            learner.Statistics.Unread += dropped;
-            learner.Failures?.OnLoss(null, now);
-        }
         Volatile.Write(ref _isWoken, 0);
-        for (var count = _queue.Count; count > 0 && _queue.TryDequeue(out var received); count--)
-            learner.Receive(received);
+        _inbox.Take().ForEach(learner.Receive);
 
+        var throttles = HasMeters() ? FloodThrottle.Update(learner.Pods, Elapsed) : [];
         var batch = learner.NextBatch(now, Elapsed);
+        batch.Changes.InsertRange(0, throttles);
         if (renewsLease)
             batch.Packets.Add(DnsFlows.RenewLease(resolvers.All));
 
@@ -259,7 +254,7 @@ internal sealed class DnsInterceptor(DnsOptions options, DnsConnector connect, A
                 lastHeld = batch.HeldSince.Count > 0 ? time.GetTimestamp() : lastHeld;
                 if (batch.HasMore)
                     _wake.Set();
-                else if (time.GetElapsedTime(lastHeld) >= s_drainTime && _queue.IsEmpty && !batch.HasQueuedPackets)
+                else if (time.GetElapsedTime(lastHeld) >= s_drainTime && _inbox.IsEmpty && !batch.HasQueuedPackets)
                     return;
             }
         }
@@ -272,13 +267,10 @@ internal sealed class DnsInterceptor(DnsOptions options, DnsConnector connect, A
     /// <summary>Runs on the connection's thread.</summary>
     private void Receive(PacketIn packet)
     {
-        if (_queue.Count >= MaxQueued)
-        {
-            Interlocked.Increment(ref _droppedPackets);
+        // The loss monitor finds a dropped answer, because its pod's meter has counted it.
+        if (!_inbox.TryAdd(new ReceivedPacket(packet, Elapsed)))
             return;
-        }
         _losses.OnPacketReceived(packet);
-        _queue.Enqueue(new ReceivedPacket(packet, Elapsed));
 
         if (Interlocked.Exchange(ref _isWoken, 1) == 0)
             _loop.Post(static wake => ((AsyncSignal)wake!).Set(), _wake);

@@ -23,7 +23,8 @@ public sealed class DomainNamesAgentFeature : AgentFeature
         .Tables(new DnsLayout().Tables)
         .DnsPriorities()
         .Bits(DnsLayout.IsHeld, DnsLayout.IsResent)
-        .Range(NumberKind.Meter, DnsFlows.FirstMeter, LookupCopyFlows.LastMeter);
+        .Range(NumberKind.Meter, DnsFlows.FirstMeter, LookupCopyFlows.LastMeter)
+        .Range(NumberKind.Meter, DnsFlows.FirstThrottleMeter, DnsFlows.LastThrottleMeter);
 
     public static IContribution[] ForAgent() => [.. DomainNamesFeature.ForJournals(), new DomainNamesAgentFeature()];
 
@@ -60,7 +61,9 @@ public sealed class DomainNamesAgentFeature : AgentFeature
                 (DnsConnector)((bridge, received, token) => OvsDnsChannel.ConnectAsync(options.OvsRunDir, bridge, received, ovs.SchedulePurge, time, token)));
             var reconciler = s.GetRequiredService<Reconciler>();
             reconciler.Reconciled += () => interceptor.OnReconciled(reconciler.ReconciledOrdering);
-            s.GetRequiredService<FlowPlan>().Sources.OfType<DnsFlowSource>().Single().FlowsDumped += interceptor.OnFlowsDumped;
+            var plan = s.GetRequiredService<FlowPlan>();
+            interceptor.HasMeters = () => plan.HasMeters;
+            plan.Sources.OfType<DnsFlowSource>().Single().FlowsDumped += interceptor.OnFlowsDumped;
             interceptor.Delivered = s.GetService<NodeMetrics>() is { } metrics ? DnsMetrics.HoldObserver(metrics) : null;
             return interceptor;
         })

@@ -4,7 +4,7 @@ using Fabric.Ovs.OpenFlow;
 
 namespace Fabric.DomainNames.Agent;
 
-/// <summary>Counts DNS answers that never reach the agent. Open vSwitch does not report them, so it compares each pod's meter with what arrived.</summary>
+/// <summary>Counts DNS answers that never reach the agent. Open vSwitch does not report them, so it compares each pod's meters with what arrived.</summary>
 /// <param name="onLoss">Called on the event loop with a pod's port and the number of packets.</param>
 internal sealed class LossMonitor(Action<uint, DnsLoss, long> onLoss, TimeProvider time)
 {
@@ -33,11 +33,12 @@ internal sealed class LossMonitor(Action<uint, DnsLoss, long> onLoss, TimeProvid
             await channel.DrainAsync(cancellationToken);
             // For a port that has no meter now, offset the packets received so far, because its next meter will count from zero.
             var current = before.ToDictionary(port => port.Key, port => new Losses(0, -port.Value));
-            foreach (var meter in meters)
+            foreach (var podMeters in meters.GroupBy(meter => DnsFlows.PortOfAnswerMeter(meter.Id)))
             {
-                if (DnsFlows.PortOfAnswerMeter(meter.Id) is not { } port)
+                if (podMeters.Key is not { } port)
                     continue;
-                var upperBound = new Losses((long)meter.Dropped, (long)(meter.Packets - meter.Dropped) - before.GetValueOrDefault(port));
+                var (packets, dropped) = (podMeters.Sum(meter => (long)meter.Packets), podMeters.Sum(meter => (long)meter.Dropped));
+                var upperBound = new Losses(dropped, packets - dropped - before.GetValueOrDefault(port));
                 var inTransit = _received.GetValueOrDefault(port) - before.GetValueOrDefault(port);
                 current[port] = previous is null ? upperBound : Report(port, previous.GetValueOrDefault(port), upperBound, inTransit);
             }

@@ -253,4 +253,34 @@ public sealed class DomainAnswerTests(DomainLab lab)
             Assert.True(await pod.ReachesAsync(await pod.ResolveAsync(Scripted(v6: false), "b.flood.test", v6: false)), $"round {round}");
         }
     });
+
+    [SkippableFact]
+    public Task A_pod_with_a_backlog_is_throttled_in_the_switch_and_recovers() => lab.TestAsync(async () =>
+    {
+        await using var pod = await lab.AddPodAsync(lab.First, "*.backlog.test");
+        await using var flooder = await lab.AddPodAsync(lab.First, "*.backlog.test");
+        var count = 0;
+        // Many new addresses in each answer, so that the backlog does not depend on this machine's speed.
+        lab.Script = query => DnsWire.Answer(query,
+            [.. Enumerable.Range(0, 20).Select(_ => DnsWire.Address(null, Address(1 + Interlocked.Increment(ref count) % 60_000, v6: false), 300))]);
+        using var socket = LabDns.Open(flooder.Namespace, IPAddress.Any, SocketType.Dgram);
+        var (lookup, resolver) = (DnsWire.Query("a.backlog.test", v6: false), new IPEndPoint(IPAddress.Parse(Scripted(v6: false)), 53));
+
+        await UntilAsync(async () =>
+        {
+            for (var round = 0; round < 10; round++)
+            {
+                for (var packet = 0; packet < 50; packet++)
+                    socket.SendTo(lookup, resolver);
+                await pod.ResolveAsync(Scripted(v6: false), "b.backlog.test", v6: false);
+            }
+            return Throttles().Any(flow => !flow.Contains("n_packets=0,", StringComparison.Ordinal));
+        }, "the flood passes a throttle");
+
+        await UntilAsync(() => Task.FromResult(!Throttles().Any()), "the throttle has expired");
+        Assert.True(await flooder.ReachesAsync(await flooder.ResolveAsync(Scripted(v6: false), "c.backlog.test", v6: false)));
+
+        IEnumerable<string> Throttles() => lab.First.Ovs.Ofctl("-O", "OpenFlow15", "dump-flows", EndToEndNode.BridgeName, "table=152").Split('\n')
+            .Where(flow => flow.Contains("hard_timeout=", StringComparison.Ordinal));
+    });
 }

@@ -20,6 +20,9 @@ internal sealed class DnsBridge(SimulationRun run, Action<uint, ReadOnlyMemory<b
     public IEnumerable<(IpAddress Source, IpAddress Target)> Allowed =>
         _flows.Keys.Select(key => AddressFlows.ParseMatch(key.Match)!.Value).Where(flow => flow.IsValid).Select(flow => (flow.Source, flow.Target));
 
+    /// <summary>The port and the seconds of each throttle, in their order.</summary>
+    public List<(uint Port, int Seconds)> Throttles { get; } = [];
+
     public bool IsHolding => run.Loop.Now < _leaseEnd;
 
     public bool IsConnected => _channel is { IsAlive: true };
@@ -38,10 +41,18 @@ internal sealed class DnsBridge(SimulationRun run, Action<uint, ReadOnlyMemory<b
         _channel?.Receive(new PacketIn((byte)DnsLayout.AnswerTable, 0, metadata) { Frame = frame, Length = frame.Length });
     }
 
+    private void AddThrottle(Flow flow)
+    {
+        if (flow.Actions is [ControllerAction toAgent])
+            Throttles.Add((DnsFlows.PortOfAnswerMeter(toAgent.MeterId)!.Value, flow.HardTimeout));
+    }
+
     private void Apply(FlowMod change)
     {
         if (change == DnsFlows.EndLease)
             _leaseEnd = default;
+        else if (DnsFlows.IsTemporary(change.Flow))
+            AddThrottle(change.Flow);
         else if (change.Command == FlowModCommand.Add)
             _flows[change.Flow.Key] = change.Flow;
         else

@@ -28,6 +28,14 @@ public sealed class DnsSimulationTests
         run => new Scenario(run).Flood());
 
     [Fact]
+    public void Only_the_flooding_pod_is_throttled_and_longer_while_it_goes_on() => Seeds.Run(
+        $"{nameof(DnsSimulationTests)}.{nameof(Only_the_flooding_pod_is_throttled_and_longer_while_it_goes_on)}", 1, run => new Scenario(run).Throttle());
+
+    [Fact]
+    public void A_pod_keeps_its_share_of_a_busy_agents_queue() => Seeds.Run(
+        $"{nameof(DnsSimulationTests)}.{nameof(A_pod_keeps_its_share_of_a_busy_agents_queue)}", 1, run => new Scenario(run).FillInbox());
+
+    [Fact]
     public void A_mapped_address_counts_like_an_A_record_and_displaces_none() => Seeds.Run(
         $"{nameof(DnsSimulationTests)}.{nameof(A_mapped_address_counts_like_an_A_record_and_displaces_none)}", 1, run => new Scenario(run).MapAddresses());
 
@@ -118,6 +126,31 @@ public sealed class DnsSimulationTests
             // The burst is one second's budget. The answers waited for 1 s at least, and for 1.12 s at most.
             var read = (Answers - _learner!.Statistics.Unread) * Addresses;
             _run.Check(read >= 2 * AddressBudget.PerSecond && read <= 2.12 * AddressBudget.PerSecond + Addresses, $"{read} addresses were read");
+        }
+
+        public void Throttle()
+        {
+            StartWithoutFaults();
+
+            foreach (var pause in (double[])[0.5, 1, 2.5, 60, 1])
+            {
+                SendBurst(s_ports[0], 2 * FloodThrottle.MaxBacklog);
+                SendBurst(s_ports[1], FloodThrottle.MaxBacklog - 1);
+                _run.Loop.RunFor(TimeSpan.FromSeconds(pause));
+            }
+
+            Assert.Equal([(s_ports[0], 1), (s_ports[0], 2), (s_ports[0], 4), (s_ports[0], 1)], _bridge.Throttles);
+        }
+
+        public void FillInbox()
+        {
+            StartWithoutFaults();
+
+            SendBurst(s_ports[0], 9000);
+            SendBurst(s_ports[1], PacketInbox.Share);
+            _run.Loop.RunFor(TimeSpan.FromMilliseconds(100));
+
+            _run.Check(_sent[^PacketInbox.Share..].All(sent => sent.WasReleased), "the flood has displaced another pod's answers");
         }
 
         public void MapAddresses()
@@ -264,6 +297,12 @@ public sealed class DnsSimulationTests
             var (resolver, ttl) = (_run.Random.Chance(0.9) ? s_trusted : s_untrusted, _run.Random.Pick(s_ttls));
             var target = IpAddress.Parse(v6 ? "2001:db8::" : "198.51.100.0").Plus((uint)_run.Random.Between(1, 40));
             Send(port, resolver, $"n{_run.Random.Below(3)}.{(isAllowed ? "allowed" : "other")}.test", ttl, isAllowed && resolver == s_trusted, target);
+        }
+
+        private void SendBurst(uint port, int answers)
+        {
+            for (var answer = 0; answer < answers; answer++)
+                Send(port, s_trusted, "a.allowed.test", ttl: 300, counts: false, IpAddress.Parse("198.18.0.1"));
         }
 
         private void Send(uint port, IpAddress resolver, string name, int ttl, bool counts, params IpAddress[] targets)

@@ -71,7 +71,7 @@ internal sealed class DnsFlowSource(bool recordsAll, bool recordsFailures) : IFl
 
     public ImmutableArray<Flow> ClaimUnplanned(List<Flow> flows, List<GroupDescription> unplanned, NodeState state)
     {
-        flows.RemoveAll(flow => flow is { Table: (byte)DnsLayout.LeaseTable } && flow.Cookie == DnsLayout.Cookie);
+        flows.RemoveAll(DnsFlows.IsTemporary);
         var addressFlowCount = flows.RemoveAll(flow => flow.Cookie == DnsLayout.Cookie);
         FlowsDumped?.Invoke(addressFlowCount);
         return [];

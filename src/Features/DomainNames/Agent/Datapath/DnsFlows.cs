@@ -27,6 +27,9 @@ internal static class DnsFlows
     /// <summary>Each port has one meter for answers, and one for denied packets.</summary>
     public const uint FirstMeter = MeterStride, LastMeter = 3 * MeterStride - 1;
 
+    /// <summary>Each port also has a meter for its answers while it is throttled.</summary>
+    public const uint FirstThrottleMeter = 4 * MeterStride, LastThrottleMeter = 5 * MeterStride - 1;
+
     public static FlowMod EndLease { get; } = FlowMod.Delete((byte)DnsLayout.LeaseTable);
 
     /// <summary>
@@ -42,15 +45,22 @@ internal static class DnsFlows
         }),
     ]);
 
-    public static IEnumerable<Meter> MetersOf(WatchedPod pod) => pod.HoldsAnswers ? [AnswerMeter(pod), DeniedMeter(pod)] : [AnswerMeter(pod)];
+    public static IEnumerable<Meter> MetersOf(WatchedPod pod) =>
+        pod.HoldsAnswers ? [AnswerMeter(pod), ThrottleMeter(pod), DeniedMeter(pod)] : [AnswerMeter(pod), ThrottleMeter(pod)];
+
+    /// <summary>Whether a flow is a lease or a throttle. These expire by themselves, unlike the flows for resolved addresses.</summary>
+    public static bool IsTemporary(Flow flow) => flow.Cookie == DnsLayout.Cookie && flow.Table is (byte)DnsLayout.LeaseTable or (byte)DnsLayout.AnswerTable;
+
+    /// <summary>The flows that take a pod's answers to the agent through the lower rate limit, in place of its planned ones.</summary>
+    public static IEnumerable<Flow> Throttle(WatchedPod pod, TimeSpan duration) =>
+        ToAgent(new Cookie(FlowKind.Unplanned, 0), pod, ThrottleMeter(pod).Id, DnsPriority.DnsAnswer.ThrottledCopy, DnsPriority.DnsAnswer.ThrottledHeld)
+            .Select(flow => flow with { Cookie = DnsLayout.Cookie, HardTimeout = (ushort)duration.TotalSeconds });
 
     public static IEnumerable<Flow> ForPod(NetworkParameters network, WatchedPod pod, bool hasMeters)
     {
         var cookie = new Cookie(DomainNamesFeature.FlowKind, FlowPlan.OwnerIdOf(Port.Id(pod.Attachment)));
         var toPod = Match.Any.Reg(RegisterLayout.OutPort, pod.Port);
         var replies = toPod.CtState(CtStates.Trk | CtStates.Rpl, CtStates.Rel);
-        var controller = (ushort)(DnsLayout.ControllerId + pod.Port % DnsLayout.Controllers);
-        var toAgent = new ControllerAction(controller, hasMeters ? AnswerMeter(pod).Id : 0);
         Match[] answers =
         [
             replies.CtNwProto(PortRange.Udp).CtTpDst(DnsLayout.DnsPort), replies.CtNwProto(PortRange.Tcp).CtTpDst(DnsLayout.DnsPort),
@@ -60,15 +70,13 @@ internal static class DnsFlows
         foreach (var match in answers)
             yield return Flow(cookie, PipelineTable.Output, DnsPriority.Output.Answer, match, readLease, Goto(DnsLayout.AnswerTable));
 
-        yield return Flow(cookie, DnsLayout.AnswerTable, DnsPriority.DnsAnswer.Copy, toPod,
-            FlowAction.Load(DnsLayout.IsHeld, 0), FlowAction.Output(RegisterLayout.OutPort), toAgent);
-        foreach (var match in HeldPackets(pod, toPod.Reg(DnsLayout.IsHeld, 1)))
-            yield return Flow(cookie, DnsLayout.AnswerTable, DnsPriority.DnsAnswer.Held, match, toAgent);
+        foreach (var flow in ToAgent(cookie, pod, hasMeters ? AnswerMeter(pod).Id : 0, DnsPriority.DnsAnswer.Copy, DnsPriority.DnsAnswer.Held))
+            yield return flow;
         if (pod.HoldsAnswers && hasMeters)
         {
             yield return Flow(cookie, PolicyLayout.EgressDeniedTable, DnsPriority.EgressDenied.Copy,
                 Match.Any.InPort(new Ovs.OpenFlow.OfPort(pod.Port)).Reg(DnsLayout.IsResent, 0),
-                new ControllerAction(controller, DeniedMeter(pod).Id));
+                new ControllerAction(ControllerOf(pod), DeniedMeter(pod).Id));
         }
     }
 
@@ -82,7 +90,18 @@ internal static class DnsFlows
         new(frame, [FlowAction.Load(DnsLayout.IsResent, 1), FlowAction.Resubmit((byte)PipelineTable.Classifier)]) { InPort = new Ovs.OpenFlow.OfPort(port) };
 
     /// <summary>The pod's port if this is a meter for answers.</summary>
-    public static uint? PortOfAnswerMeter(uint meter) => meter / MeterStride == 1 ? meter % MeterStride : null;
+    public static uint? PortOfAnswerMeter(uint meter) => meter / MeterStride is 1 or FirstThrottleMeter / MeterStride ? meter % MeterStride : null;
+
+    private static ushort ControllerOf(WatchedPod pod) => (ushort)(DnsLayout.ControllerId + pod.Port % DnsLayout.Controllers);
+
+    private static IEnumerable<Flow> ToAgent(Cookie cookie, WatchedPod pod, uint meter, ushort copyPriority, ushort heldPriority)
+    {
+        var (toPod, toAgent) = (Match.Any.Reg(RegisterLayout.OutPort, pod.Port), new ControllerAction(ControllerOf(pod), meter));
+        yield return Flow(cookie, DnsLayout.AnswerTable, copyPriority, toPod,
+            FlowAction.Load(DnsLayout.IsHeld, 0), FlowAction.Output(RegisterLayout.OutPort), toAgent);
+        foreach (var match in HeldPackets(pod, toPod.Reg(DnsLayout.IsHeld, 1)))
+            yield return Flow(cookie, DnsLayout.AnswerTable, heldPriority, match, toAgent);
+    }
 
     /// <summary>
     /// TCP handshakes are held for every watched pod, because recorded answers count once a rule is added. If the agent missed one, it could take the new
@@ -97,6 +116,9 @@ internal static class DnsFlows
 
     /// <summary>About 3,000 answers a second.</summary>
     private static Meter AnswerMeter(WatchedPod pod) => new(MeterStride + pod.Port, RateKilobits: 4000, Meter.MaxControllerBurstKilobits);
+
+    /// <summary>About 300 answers a second.</summary>
+    private static Meter ThrottleMeter(WatchedPod pod) => new(FirstThrottleMeter + pod.Port, RateKilobits: 400, BurstKilobits: 250);
 
     /// <summary>About 100 SYN packets a second.</summary>
     private static Meter DeniedMeter(WatchedPod pod) => new(2 * MeterStride + pod.Port, RateKilobits: 64, Meter.MaxControllerBurstKilobits);

@@ -30,6 +30,9 @@ internal static class DnsPriority
 
     public static class DnsAnswer
     {
+        /// <summary>Short-lived flows that replace <see cref="Held"/> and <see cref="Copy"/> for a pod that floods the agent.</summary>
+        public const ushort ThrottledHeld = 210, ThrottledCopy = 110;
+
         /// <summary>Sends an answer only to the agent, which delivers it after installing its flows.</summary>
         public const ushort Held = 200;
 
@@ -53,5 +56,5 @@ internal static class DnsPriority
         .Priorities(PipelineTable.Output, Output.Answer, Output.CopiedAnswer)
         .Priorities(DnsLayout.CopyTable, DnsCopy.Transit, DnsCopy.Copy)
         .Priorities(DnsLayout.LeaseTable, DnsLease.Lease)
-        .Priorities(DnsLayout.AnswerTable, DnsAnswer.Held, DnsAnswer.Fragment, DnsAnswer.Copy);
+        .Priorities(DnsLayout.AnswerTable, DnsAnswer.ThrottledHeld, DnsAnswer.Held, DnsAnswer.Fragment, DnsAnswer.ThrottledCopy, DnsAnswer.Copy);
 }

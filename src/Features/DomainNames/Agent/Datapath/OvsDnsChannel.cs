@@ -38,7 +38,7 @@ internal sealed class OvsDnsChannel(Action changed) : IDnsChannel
     public async Task<IReadOnlyList<Flow>> DumpAsync(CancellationToken cancellationToken) =>
     [
         .. (await _connections[0].DumpFlowsAsync(new FlowFilter { Cookie = DnsLayout.Cookie, CookieMask = ulong.MaxValue }, cancellationToken))
-            .Where(flow => flow.Table != (byte)DnsLayout.LeaseTable),
+            .Where(flow => !DnsFlows.IsTemporary(flow)),
     ];
 
     public Task<IReadOnlyList<MeterStatistics>> ReadMetersAsync(CancellationToken cancellationToken) =>

@@ -149,7 +149,7 @@ internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Fu
 
     public void Receive(ReceivedPacket received)
     {
-        var pod = _byPort.GetValueOrDefault(received.ValueOf(received.IsDenied ? OxmField.InPort : RegisterLayout.OutPort.Field));
+        var pod = _byPort.GetValueOrDefault(received.Port);
         var queued = pod is not null && !received.IsDenied && IpPacket.Read(received.Packet.Frame) is { } packet
             ? Read(pod, received, packet) : new QueuedPacket(received);
         if (pod?.PacketQueue.Count < MaxQueuedPerPod)
@@ -206,7 +206,7 @@ internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Fu
     /// <summary>Reports failed lookups on arrival, so that neither the pod's rate limit nor an untrusted resolver hides an answer.</summary>
     private QueuedPacket Read(PodLearner pod, ReceivedPacket received, IpPacket packet)
     {
-        var (queued, port) = (pod.Read(received, packet, isTrusted(packet.Source)), received.ValueOf(RegisterLayout.OutPort.Field));
+        var (queued, port) = (pod.Read(received, packet, isTrusted(packet.Source)), received.Port);
         Failures?.Enqueue(LookupAnswer.ReadDatagram(port, packet, _now));
         foreach (var message in packet.Protocol == PortRange.Tcp ? queued.Content.Messages : [])
             Failures?.Enqueue(LookupAnswer.Read(port, packet, message.Span, _now));
@@ -311,7 +311,7 @@ internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Fu
             return;
         }
 
-        ActionList toPod = [FlowAction.Output(new Ovs.OpenFlow.OfPort(received.ValueOf(RegisterLayout.OutPort.Field)))];
+        ActionList toPod = [FlowAction.Output(new Ovs.OpenFlow.OfPort(received.Port))];
         if (unframed is { } segment)
         {
             Statistics.UnframedReset++;

@@ -45,6 +45,9 @@ internal sealed class PodLearner
 
     public AddressBudget Budget { get; } = new();
 
+    /// <summary>The pod's latest <see cref="FloodThrottle"/>, on the monotonic clock.</summary>
+    public (TimeSpan End, TimeSpan Duration)? Throttle { get; set; }
+
     /// <summary>The last time that the pod received answers of a trusted resolver on a TCP connection whose framing is unknown.</summary>
     public (DateTimeOffset At, IpAddress Resolver)? LastUnframed { get; set; }
 

@@ -1,3 +1,4 @@
+using Fabric.Datapath.Pipeline;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 using Fabric.Policy;
@@ -12,6 +13,9 @@ internal readonly record struct ReceivedPacket(PacketIn Packet, TimeSpan At)
 
     /// <summary>Whether the pod gets it only from the agent. A packet that was copied to the agent has already been delivered.</summary>
     public bool IsHeld => IsSet(DnsLayout.IsHeld);
+
+    /// <summary>The OpenFlow port of the pod that sent the denied packet, or that the answer is for.</summary>
+    public uint Port => ValueOf(IsDenied ? OxmField.InPort : RegisterLayout.OutPort.Field);
 
     public bool IsSet(Subfield bit) => (ValueOf(bit.Field) >> bit.Offset & 1) != 0;
 
