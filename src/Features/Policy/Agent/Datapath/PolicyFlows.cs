@@ -38,12 +38,28 @@ internal static class PolicyFlows
         }
     }
 
-    /// <summary>The port clauses for later fragments, which only the userspace datapath needs.</summary>
-    internal static IEnumerable<PolicyFlowPart> ForLaterFragments(PolicyRule rule, RulePosition position) =>
-        from ports in (rule.Ports ?? []).Where(p => AllowsLaterFragments(rule, p)).DistinctBy(p => p.Protocol)
-        from v6 in (bool[])[false, true]
-        where !ports.IsIcmp || v6 == (ports.Protocol == PortRange.Icmpv6)
-        select Clause(PolicyOwner.Of(ports), rule, position, PolicyMatches.LaterFragments(v6, ports.Protocol), rule.Peers is null ? 2 : 3);
+    /// <summary>The port clauses for later fragments, which only the userspace datapath needs, and a Pass rule's verdict on them.</summary>
+    internal static IEnumerable<PolicyFlowPart> ForLaterFragments(PolicyRule rule, RulePosition position)
+    {
+        var clauses =
+            from ports in (rule.Ports ?? []).Where(p => AllowsLaterFragments(rule, p)).DistinctBy(p => p.Protocol)
+            from v6 in (bool[])[false, true]
+            where !ports.IsIcmp || v6 == (ports.Protocol == PortRange.Icmpv6)
+            select Clause(PolicyOwner.Of(ports), rule, position, PolicyMatches.LaterFragments(v6, ports.Protocol), rule.Peers is null ? 2 : 3);
+        var hasPorts = rule.HasNamedPorts || (rule.Ports ?? []).Any(p => AllowsLaterFragments(rule, p));
+        if (rule.Action != PolicyAction.Pass || position.Clauses == 1 || !hasPorts)
+            return clauses;
+        var verdicts =
+            from v6 in (bool[])[false, true]
+            let match = PolicyMatches.LaterFragments(v6, PortRange.Udp).ConjId(rule.Id)
+            select new PolicyFlowPart(PolicyOwner.Of(rule), Key(position.Table, (ushort)(position.VerdictPriority + 1), match), rule.Id, SkipTiers(rule));
+        return clauses.Concat(verdicts);
+    }
+
+    /// <summary>
+    /// A later fragment may or may not belong to a Pass rule's port, so neither the rest of this tier nor the next can decide on it. It skips them all.
+    /// </summary>
+    private static ActionList SkipTiers(PolicyRule rule) => [Goto(RulePosition.NextTable(rule.Direction))];
 
     /// <summary>The peer clause for existing connections that a domain name rule has allowed. The clauses for new ones come from DNS answers.</summary>
     internal static PolicyFlowPart DomainClause(PolicyRule rule, RulePosition position) =>
@@ -97,8 +113,10 @@ internal static class PolicyFlows
             var (rule, position) = entry!.Value;
             foreach (var match in ToNamedPort(rule.Direction == PolicyDirection.Egress ? from : to, rule, applied.Port, isUserspace))
             {
+                var isPassedFragment = rule.Action == PolicyAction.Pass && match.Find(OxmField.IpFrag) is not null;
+                var verdict = isPassedFragment ? SkipTiers(rule) : position.Verdict;
                 yield return position.Clauses == 1
-                    ? new PolicyFlowPart(owner, Key(position.Table, PriorityOf(rule, position, applied), match), rule.Id, position.Verdict)
+                    ? new PolicyFlowPart(owner, Key(position.Table, PriorityOf(rule, position, applied), match), rule.Id, verdict)
                     : Clause(owner, rule, position, match, 1);
             }
         }
@@ -167,11 +185,11 @@ internal static class PolicyFlows
     internal static Meter RecordMeter { get; } = new(Meter.Controller, RateKilobits: 512, BurstKilobits: Meter.MaxControllerBurstKilobits);
 
     /// <summary>
-    /// The userspace datapath matches each fragment separately, and only the first has ports. The later ones may pass any rule that allows a UDP
-    /// port or an ICMP type, because their receiver can't use them without the first.
+    /// The userspace datapath matches each fragment separately, and only the first has ports. The later ones may pass any rule that allows or passes a UDP
+    /// port or an ICMP type. If the first is dropped, they never leave conntrack, which commits a new connection only with its whole datagram.
     /// </summary>
     private static bool AllowsLaterFragments(PolicyRule rule, PortRange? ports) =>
-        rule.Action == PolicyAction.Accept && ports is { Protocol: PortRange.Udp or PortRange.Icmp or PortRange.Icmpv6, IsAll: false };
+        rule.Action != PolicyAction.Deny && ports is { Protocol: PortRange.Udp or PortRange.Icmp or PortRange.Icmpv6, IsAll: false };
 
     /// <summary>Restricts a match on a pod to the port number that the rule's named port has in that pod. A null port leaves the match as it is.</summary>
     private static IEnumerable<Match> ToNamedPort(Match pod, PolicyRule rule, PortRange? port, bool isUserspace) =>

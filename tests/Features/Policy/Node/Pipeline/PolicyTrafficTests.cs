@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
@@ -74,6 +75,63 @@ public sealed class PolicyTrafficTests(PipelineLab lab) : IClassFixture<Pipeline
         }
 
         Task<string?> AskAsync(bool v6, int number) => LabTraffic.AskDatagramAsync(client.Namespace, server.Address(v6), number, bytes: 4000);
+    }
+
+    [SkippableTheory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Fragments_follow_the_first_one_through_a_Pass_rule(bool isNamed)
+    {
+        NeedsLab();
+        const int Passed = Port + 10, Accepted = Port + 11, PassedAndDenied = Port + 12;
+        PortRange[] passed = [new(PortRange.Udp, Passed), new(PortRange.Udp, PassedAndDenied)];
+        ImmutableArray<PolicyRule> rules =
+        [
+            Admin(1, PolicyAction.Pass, isNamed ? [] : [.. passed]) with { HasNamedPorts = isNamed },
+            Admin(2, PolicyAction.Accept, new PortRange(PortRange.Udp, Accepted)),
+            Admin(3, PolicyAction.Deny),
+            PolicyStates.Rule(4, PolicyDirection.Ingress, null, passed[0]),
+        ];
+        AppliedRule[] pass = isNamed ? [new(1, passed[0]), new(1, passed[1])] : [new(1)];
+        var servers = new[] { Passed, Accepted, PassedAndDenied }
+            .Select(port => LabTraffic.ServeDatagrams(lab.Pod1A.Namespace, IPAddress.IPv6Any, port, "1A")).ToList();
+        try
+        {
+            await ApplyAsync(3, 4);
+            await MustAnswerAsync(Passed);
+            var fragments = ReceivedFragments();
+            Assert.All(await Task.WhenAll(AskAsync(v6: false, PassedAndDenied), AskAsync(v6: true, PassedAndDenied)), Assert.Null);
+            Assert.Equal(fragments, ReceivedFragments());
+
+            // The next tier allows nothing, but these datagrams never reach it.
+            await ApplyAsync(2, 3);
+            await MustAnswerAsync(Accepted);
+        }
+        finally
+        {
+            servers.ForEach(server => server.Dispose());
+            await _node.ApplyAsync(new PoliciesChanged("all are gone", [], [1, 2, 3, 4], [], [], [], ["default/1A"]));
+        }
+
+        async Task ApplyAsync(params uint[] others)
+        {
+            var pod = new PodPolicies("default", "1A", null, false, true, false, [.. pass, .. others.Select(id => new AppliedRule(id))]);
+            await _node.ApplyAsync(new PoliciesChanged("a policy", rules, [], [], [], [pod], []));
+            lab.PurgeDatapaths();
+        }
+
+        async Task MustAnswerAsync(int port)
+        {
+            foreach (var v6 in (bool[])[false, true])
+                Assert.Equal($"1A {lab.Pod1B.Address(v6)}", await AskAsync(v6, port));
+        }
+
+        Task<string?> AskAsync(bool v6, int port) => LabTraffic.AskDatagramAsync(lab.Pod1B.Namespace, lab.Pod1A.Address(v6), port, bytes: 4000);
+
+        string ReceivedFragments() => lab.Pod1A.Namespace.Run("nstat", "-asz", "IpReasmReqds", "Ip6ReasmReqds");
+
+        static PolicyRule Admin(uint id, PolicyAction action, params ImmutableArray<PortRange> ports) =>
+            PolicyStates.Rule(id, PolicyDirection.Ingress, null, ports) with { Tier = PolicyTier.Admin, Order = (int)id, Action = action };
     }
 
     [SkippableFact]
