@@ -167,11 +167,11 @@ public sealed class OvsSwitch(string database, string runDirectory, TimeProvider
         return [.. meters];
     }
 
-    public async Task<ulong> CountMeterDropsAsync(uint meter, CancellationToken cancellationToken)
+    public async Task<IReadOnlyList<MeterStatistics>> DumpMeterStatisticsAsync(CancellationToken cancellationToken)
     {
-        ulong dropped = 0;
-        await OpenFlowAsync($"read meter {meter}", async connection => dropped = await connection.CountMeterDropsAsync(meter, cancellationToken));
-        return dropped;
+        IReadOnlyList<MeterStatistics> meters = [];
+        await OpenFlowAsync("read the meters' counters", async connection => meters = await connection.DumpMeterStatisticsAsync(null, cancellationToken));
+        return meters;
     }
 
     public Task SetMeterAsync(Meter meter, CancellationToken cancellationToken) =>

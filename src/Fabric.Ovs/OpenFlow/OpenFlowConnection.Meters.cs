@@ -27,10 +27,6 @@ public sealed partial class OpenFlowConnection
         return [.. meters.OrderBy(meter => meter.Id)];
     }
 
-    /// <summary>How many packets a meter has dropped since it was set; 0 if there is no such meter.</summary>
-    public async Task<ulong> CountMeterDropsAsync(uint meter, CancellationToken cancellationToken = default) =>
-        await DumpMeterStatisticsAsync(meter, cancellationToken).ConfigureAwait(false) is [var counts, ..] ? counts.Dropped : 0;
-
     /// <summary>The counters of one meter, or of all if <paramref name="meter"/> is null.</summary>
     public async Task<IReadOnlyList<MeterStatistics>> DumpMeterStatisticsAsync(uint? meter = null, CancellationToken cancellationToken = default)
     {

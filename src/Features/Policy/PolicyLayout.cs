@@ -12,6 +12,9 @@ public sealed class PolicyLayout : IFeatureTables
     /// <summary>Sets the <see cref="ExceptionMarks"/> for a connection's peer. It forwards nothing.</summary>
     public const PipelineTable ExceptionTable = (PipelineTable)121;
 
+    /// <summary>Limits each pod's copies of dropped packets. It forwards nothing.</summary>
+    public const PipelineTable DropShareTable = (PipelineTable)131;
+
     /// <summary>
     /// reg7[0..15]: the round, which counts the packet's lookups in the table IngressPolicy from 0. Overlapping rules match in different rounds, and a
     /// miss resubmits the packet with the next round.
@@ -39,5 +42,5 @@ public sealed class PolicyLayout : IFeatureTables
     /// <summary>reg15: whose exceptions <see cref="ExceptionTable"/> looks up.</summary>
     public static Subfield ExceptionScope { get; } = OxmField.Registers[15];
 
-    public IEnumerable<FeatureTable> Tables => [new(EgressDeniedTable, "EgressDenied"), new(ExceptionTable, "PolicyException")];
+    public IEnumerable<FeatureTable> Tables => [new(EgressDeniedTable, "EgressDenied"), new(ExceptionTable, "PolicyException"), new(DropShareTable, "DropShare")];
 }

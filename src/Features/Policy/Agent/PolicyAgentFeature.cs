@@ -19,6 +19,7 @@ public sealed class PolicyAgentFeature : AgentFeature
         .CookieKinds(PolicyFeature.FlowKind)
         .Tables(new PolicyLayout().Tables)
         .PolicyPriorities()
+        .Range(NumberKind.Meter, DropShares.FirstMeter, DropShares.LastMeter)
         .Bits(PolicyLayout.IngressRound, PolicyLayout.EgressRound, PolicyLayout.SourceIsNode, PolicyLayout.TargetIsNode)
         .Bits(PolicyLayout.ExceptionMarks, PolicyLayout.HasIngressMarks, PolicyLayout.HasEgressMarks, PolicyLayout.ExceptionScope);
 

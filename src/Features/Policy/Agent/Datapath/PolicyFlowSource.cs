@@ -45,7 +45,7 @@ public sealed class PolicyFlowSource(DropCopies copies) : IFlowSource, IRefusalS
 
     public IEnumerable<Meter> MetersOf(NodeState state) => copies switch
     {
-        DropCopies.All when state.Policies.FiltersPods => [PolicyFlows.RecordMeter],
+        DropCopies.All when state.Policies.FiltersPods => [PolicyFlows.RecordMeter, .. PolicyPlan.SelectedPorts(state).Select(DropShares.MeterOf)],
         DropCopies.Logged when state.Policies.LogsDrops => [PolicyFlows.DropMeter],
         _ => [],
     };

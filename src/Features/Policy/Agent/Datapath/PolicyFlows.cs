@@ -181,8 +181,8 @@ internal static class PolicyFlows
     /// </summary>
     internal static Meter DropMeter { get; } = new(Meter.Controller, RateKilobits: 32, BurstKilobits: 64);
 
-    /// <summary>The same meter while flow records are on: about 800 SYN packets a second.</summary>
-    internal static Meter RecordMeter { get; } = new(Meter.Controller, RateKilobits: 512, BurstKilobits: Meter.MaxControllerBurstKilobits);
+    /// <summary>The same meter while flow records are on: about 1,600 SYN packets a second, of which each pod has its <see cref="DropShares"/>.</summary>
+    internal static Meter RecordMeter { get; } = new(Meter.Controller, RateKilobits: 1024, BurstKilobits: Meter.MaxControllerBurstKilobits);
 
     /// <summary>
     /// The userspace datapath matches each fragment separately, and only the first has ports. The later ones may pass any rule that allows or passes a UDP

@@ -67,6 +67,11 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
         where part.Key.Table == (byte)PipelineTable.MidStream
         select (part.Key, pod.Key);
 
+    /// <summary>The OpenFlow ports of the pods that policies select.</summary>
+    public static IEnumerable<uint> SelectedPorts(NodeState state) =>
+        state.Ports.Values.Where(port => port is { IsDesired: true, OfPort: not null } && PoliciesOf(port, state) is not null)
+            .Select(port => (uint)port.OfPort!.Value.Value);
+
     public IEnumerable<FlowKey> FlowsOf(AttachmentId attachment) => _pods.GetValueOrDefault(attachment)?.Parts.Select(part => part.Key) ?? [];
 
     public IEnumerable<uint> RulesOf(PersistenceId owner, FlowKey flow) => _flows.PartsOf(owner, flow).Select(part => part.Rule).Where(rule => rule != 0);
@@ -192,7 +197,7 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
             var network = port.IsDesired ? NetworkOf(port, state) : null;
             if (_pods.TryGetValue(attachment, out var planned))
             {
-                var isSamePort = ReferenceEquals(planned.Request, port.Request) && planned.Network == network
+                var isSamePort = ReferenceEquals(planned.Request, port.Request) && planned.Network == network && planned.Port == port.OfPort
                     && ReferenceEquals(planned.ListeningPorts, _listeningPorts.GetValueOrDefault(attachment));
                 if (isSamePort && (samePolicies || planned.Policies == PoliciesOf(port, state) && !planned.Policies.Rules.Any(r => changed.Contains(r.Rule))))
                     continue;
@@ -205,7 +210,9 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
             var parts = port.Addresses.SelectMany(a => PolicyFlows.ForPod(policies, vni, a.Address, PositionOf, _isUserspace)
                 .Concat(Exceptions.ForPod(policies, vni, a.Address))
                 .Concat(MidStreamFlows.ForPod(filtered, zone, a.Address, listening))).ToImmutableArray();
-            _pods[attachment] = new PlannedPod(port.Request!, vni, policies, listening, parts);
+            if (copies == DropCopies.All && port is { OfPort: { } number, Addresses: [var first, ..] })
+                parts = parts.AddRange(DropShares.ForPod(number.Value, first.Address));
+            _pods[attachment] = new PlannedPod(port.Request!, port.OfPort, vni, policies, listening, parts);
             _flows.Add(parts);
         }
         // Remove after adding, so that an unchanged flow is not recreated.
@@ -251,5 +258,6 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
     private sealed record PlannedRule(PolicyRule Rule, RulePosition Position);
 
     private sealed record PlannedPod(
-        PortEvent.AttachmentRequested Request, Vni Network, PodPolicies Policies, PodListeningPorts? ListeningPorts, ImmutableArray<PolicyFlowPart> Parts);
+        PortEvent.AttachmentRequested Request, Messages.OfPort? Port, Vni Network, PodPolicies Policies, PodListeningPorts? ListeningPorts,
+        ImmutableArray<PolicyFlowPart> Parts);
 }

@@ -54,6 +54,12 @@ internal static class PolicyPriority
         public const ushort Shortest = 1, Longest = 128;
     }
 
+    public static class DropShare
+    {
+        public const ushort Sender = 200;
+        public const ushort Receiver = 100;
+    }
+
     internal static Reservations PolicyPriorities(this Reservations reservations) => reservations
         .Priorities(PipelineTable.ConntrackState, ConntrackState.MidStream)
         .Priorities(PipelineTable.MidStream, MidStream.FromServer, MidStream.ToServer, MidStream.ToClient)
@@ -62,6 +68,7 @@ internal static class PolicyPriority
         .PriorityRange(PipelineTable.EgressDefault, Rules.NextRound, Rules.OwnNode)
         .PriorityRange(PipelineTable.IngressAdmin, Rules.NextRound, Rules.OwnNode)
         .PriorityRange(PipelineTable.IngressPolicy, Rules.NextRound, Rules.MarkNode)
+        .Priorities(PolicyLayout.DropShareTable, DropShare.Sender, DropShare.Receiver)
         .PriorityRange(PolicyLayout.ExceptionTable, PolicyException.Shortest, PolicyException.Longest)
         .PriorityRange(PipelineTable.IngressDefault, Rules.NextRound, Rules.OwnNode);
 }

@@ -147,7 +147,12 @@ internal sealed class SharedFlows(DropCopies copies)
             if (!inOrder[0].IsDrop)
                 return inOrder[0].Actions is [ConjunctionAction] ? [.. inOrder.SelectMany(p => p.Actions)] : inOrder[0].Actions;
 
-            var drop = copies == DropCopies.Logged ? inOrder[0].Actions : PolicyFlows.DropActions(copies == DropCopies.All);
+            ActionList drop = copies switch
+            {
+                DropCopies.All => [FlowAction.Resubmit((byte)PolicyLayout.DropShareTable), .. PolicyFlows.DropActions(logs: true)],
+                DropCopies.Logged => inOrder[0].Actions,
+                _ => ActionList.Drop,
+            };
             return usesDeniedTable ? [FlowAction.Resubmit((byte)PolicyLayout.EgressDeniedTable), .. drop] : drop;
         }
     }

@@ -10,11 +10,11 @@ using Fabric.TestSetup;
 namespace Fabric.Node.Tests.Pipeline;
 
 /// <summary>The policies of a lab's node 1, which select its pod 1A.</summary>
-internal sealed class PolicyNode(PipelineLab lab)
+internal sealed class PolicyNode(PipelineLab lab, FlowPlan? plan = null)
 {
     private readonly ProgrammedFlows _programmed = new();
 
-    public FlowPlan Plan { get; } = AgentTestOptions.NewFlowPlan(("log-drops", "annotated"));
+    public FlowPlan Plan { get; } = plan ?? AgentTestOptions.NewFlowPlan(("log-drops", "annotated"));
 
     public NodeState State { get; private set; } = NodeState.Initial;
 
