@@ -8,7 +8,6 @@ using Fabric.DomainNames.Agent;
 using Fabric.Entities;
 using Fabric.Linux;
 using Fabric.Messages;
-using Fabric.Ovs.OpenFlow;
 using Fabric.Policy;
 using Fabric.Policy.Agent;
 using Microsoft.Extensions.Logging;
@@ -90,7 +89,8 @@ internal sealed class TrafficRecorder : IAgentPart, IStatusSource, IConnectionRe
         (_errorListeners, _agentPort) = ([.. errorListeners], options.RemotingAddress?.Port ?? NodeOptions.RemotingPort);
         var observations = new SocketObservations(_sums, _hints.Connections);
         _sockets = new SocketMonitor(observations, _hints.Errors, time) { IsOn = options.FlowRecords!.ReadsSockets };
-        _denied = new DeniedPackets(_sums, _hints.Connections, token => MeterDropsAsync(ovs, token), time);
+        var lostCopies = new LostDropCopies();
+        _denied = new DeniedPackets(_sums, _hints.Connections, token => MeterDropsAsync(ovs, lostCopies, token), time);
         _collector = new ConnectionCollector(_kernel, new UserspaceConnections(_sums, _hints, options.OvsRunDir, time), _denied, _sockets, observations, time);
         _resolver = new FlowResolver(_node, options.NoMasqueradeCidrs);
         _store = new TrafficStore(Path.Combine(options.StateDir, TrafficFile.Name), _node, options.FlowRecords!.Retention, time, log);
@@ -260,11 +260,11 @@ internal sealed class TrafficRecorder : IAgentPart, IStatusSource, IConnectionRe
         await Task.Run(() => _store.Write(records, losses, isLast, pods), CancellationToken.None);
     }
 
-    private static async Task<ulong?> MeterDropsAsync(OvsSwitch ovs, CancellationToken cancellationToken)
+    private static async Task<ulong?> MeterDropsAsync(OvsSwitch ovs, LostDropCopies lost, CancellationToken cancellationToken)
     {
         try
         {
-            return ovs.HasMeters ? await ovs.CountMeterDropsAsync(Meter.Controller, cancellationToken) : null;
+            return ovs.HasMeters ? lost.Update(await ovs.DumpMeterStatisticsAsync(cancellationToken)) : null;
         }
         catch (SwitchException)
         {
