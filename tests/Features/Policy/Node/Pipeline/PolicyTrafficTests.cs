@@ -170,6 +170,42 @@ public sealed class PolicyTrafficTests(PipelineLab lab) : IClassFixture<Pipeline
         await _node.ApplyAsync(new PoliciesChanged("all are gone", [], [2, 3], [], ["1B", "2A"], [], ["default/1A"]));
     }
 
+    [SkippableTheory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task After_conntrack_is_lost_a_UDP_server_needs_its_client_or_an_egress_rule(bool v6)
+    {
+        NeedsLab();
+        var (family, serverEnd) = (v6 ? AddressFamily.InterNetworkV6 : AddressFamily.InterNetwork, new IPEndPoint(IPAddress.Parse(lab.Pod1A.Address(v6)), 7090));
+        var isolated = Isolated(PolicyStates.Rule(1, PolicyDirection.Ingress, ["1B"], new PortRange(PortRange.Udp, 7090)));
+        await _node.ApplyAsync(isolated with { Pods = [isolated.Pods[0] with { IsEgressIsolated = true }] }, Members("1B", lab.Pod1B));
+        lab.PurgeDatapaths();
+        using var server = LabTraffic.Open(lab.Pod1A.Namespace, family, SocketType.Dgram);
+        using var client = LabTraffic.Open(lab.Pod1B.Namespace, family, SocketType.Dgram);
+        server.Bind(serverEnd);
+        client.Connect(serverEnd);
+        Assert.True(Arrives(client, server, LabWait.DefaultDeadline));
+
+        lab.Node1.Ovs.Appctl("dpctl/flush-conntrack");
+        Assert.False(Arrives(server, client, TimeSpan.FromMilliseconds(300)));
+        Assert.True(Arrives(client, server, LabWait.DefaultDeadline));
+        Assert.True(Arrives(server, client, LabWait.DefaultDeadline));
+
+        // As in gossip protocols, a listening port may begin a flow, and gets its replies without an ingress rule.
+        await _node.ApplyAsync(Isolated() with { RemovedRules = [1] });
+        lab.PurgeDatapaths();
+        lab.Node1.Ovs.Appctl("dpctl/flush-conntrack");
+        Assert.True(Arrives(server, client, LabWait.DefaultDeadline));
+        Assert.True(Arrives(client, server, LabWait.DefaultDeadline));
+        await _node.ApplyAsync(new PoliciesChanged("all are gone", [], [], [], ["1B"], [], ["default/1A"]));
+
+        static bool Arrives(Socket from, Socket to, TimeSpan timeout)
+        {
+            from.SendTo(new byte[1], to.LocalEndPoint!);
+            return to.Poll(timeout, SelectMode.SelectRead) && to.Receive(new byte[1]) == 1;
+        }
+    }
+
     [SkippableFact]
     public async Task A_flood_of_forbidden_packets_is_logged_by_a_few_of_them_and_holds_up_nothing()
     {
