@@ -40,7 +40,8 @@ internal sealed class ExceptionPlan(SharedFlows flows, bool isUserspace)
             var table = (byte)RulePosition.TableOf(direction.Key, PolicyTier.NetworkPolicy);
             var isDone = direction.Key == PolicyDirection.Egress ? PolicyLayout.HasEgressMarks : PolicyLayout.HasIngressMarks;
             var match = PolicyMatches.SelectedPod(direction.Key, network, address).Reg(isDone, 0);
-            yield return new PolicyFlowPart(PolicyOwner.Of(new Cidr(address, address.Width)), new FlowKey(table, PolicyPriority.Rules.MarkExceptions, match), 0,
+            var key = new FlowKey(table, PolicyPriority.Rules.MarkExceptions, match);
+            yield return new PolicyFlowPart(PolicyOwner.Of(new Cidr(address, address.Width)), key, 0,
             [
                 FlowAction.Load(PolicyLayout.ExceptionMarks, 0), .. direction.Order().SelectMany(LookUp), FlowAction.Load(isDone, 1), FlowAction.Resubmit(table),
             ]);

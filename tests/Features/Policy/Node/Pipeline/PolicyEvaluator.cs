@@ -42,7 +42,7 @@ internal sealed class PolicyEvaluator(NodeState state)
             && (rule.Peers is not { } sets || sets.Any(set => Has(set) && !(set.StartsWith("outside", StringComparison.Ordinal) && Has("from nodes"))));
 
         bool Has(string set) => state.Policies.Sets[set].Any(peer => !peer.IsException && peer.Block.Contains(other) && IsPort(peer.Port)
-            && !state.Policies.Sets[set].Any(except => except.IsException && except.Block.Contains(other) && except.Block.PrefixLength > peer.Block.PrefixLength));
+            && !state.Policies.Sets[set].Any(e => e.IsException && e.Block.Contains(other) && e.Block.PrefixLength > peer.Block.PrefixLength));
 
         // Every ICMP packet here is a ping.
         bool IsPort(PortRange? port) => port?.Contains(connection.Protocol, connection.Protocol switch { 1 => 8, 58 => 128, _ => connection.Port }) != false;

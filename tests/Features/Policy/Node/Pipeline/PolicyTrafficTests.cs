@@ -176,7 +176,8 @@ public sealed class PolicyTrafficTests(PipelineLab lab) : IClassFixture<Pipeline
     public async Task After_conntrack_is_lost_a_UDP_server_needs_its_client_or_an_egress_rule(bool v6)
     {
         NeedsLab();
-        var (family, serverEnd) = (v6 ? AddressFamily.InterNetworkV6 : AddressFamily.InterNetwork, new IPEndPoint(IPAddress.Parse(lab.Pod1A.Address(v6)), 7090));
+        var serverEnd = new IPEndPoint(IPAddress.Parse(lab.Pod1A.Address(v6)), 7090);
+        var family = serverEnd.AddressFamily;
         var isolated = Isolated(PolicyStates.Rule(1, PolicyDirection.Ingress, ["1B"], new PortRange(PortRange.Udp, 7090)));
         await _node.ApplyAsync(isolated with { Pods = [isolated.Pods[0] with { IsEgressIsolated = true }] }, Members("1B", lab.Pod1B));
         lab.PurgeDatapaths();
