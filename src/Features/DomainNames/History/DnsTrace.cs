@@ -29,15 +29,9 @@ internal sealed class DnsTrace : ITraceStep
         }
     }
 
-    /// <summary>
-    /// Corrects a trace that ends at the agent. An intercepted DNS answer counts as delivered, because the agent forwards it. A denied packet that is
-    /// copied to the agent ends at its policy's flow.
-    /// </summary>
+    /// <summary>An intercepted DNS answer counts as delivered, because the agent forwards it.</summary>
     public PacketTrace AdjustTrace(PacketTrace trace)
     {
-        if (trace.Steps is [.., { Flow: { } verdict }, { Table: (byte)PolicyLayout.EgressDeniedTable }])
-            return new PacketTrace(trace.Steps[..^1], new TraceVerdict.Dropped(DropReason.ByFlow, verdict.Table, verdict));
-
         if (trace is not { Verdict: TraceVerdict.Dropped, Steps: [.., { Table: (byte)DnsLayout.AnswerTable, Flow: { } hold } last] })
             return trace;
 

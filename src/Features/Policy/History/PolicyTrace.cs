@@ -11,6 +11,16 @@ namespace Fabric.Policy;
 /// <summary>Adds policy verdicts to <c>fabric trace</c> and <c>fabric why</c>.</summary>
 internal sealed class PolicyTrace : ITraceStep
 {
+    /// <summary>A denied packet ends at its policy's flow. The lookups after that only concern its copies for the agent.</summary>
+    public PacketTrace AdjustTrace(PacketTrace trace)
+    {
+        var copyLookups = trace.Steps.Reverse().TakeWhile(step => step.Table is (byte)PolicyLayout.EgressDeniedTable or (byte)PolicyLayout.DropShareTable);
+        var steps = trace.Steps[..^copyLookups.Count()];
+        return steps.Length < trace.Steps.Length && steps is [.., { Flow: { } verdict }]
+            ? new PacketTrace(steps, new TraceVerdict.Dropped(DropReason.ByFlow, verdict.Table, verdict))
+            : trace;
+    }
+
     public PacketOutcome Explain(PacketOutcome outcome, Packet packet, TracedEndpoints ends) =>
         outcome is PacketOutcome.Dropped dropped && ends.FindDenial(dropped.Node.State, dropped.Verdict.Table) is { } verdict
             ? dropped with { Explanation = new PolicyDrop(verdict) } : outcome;

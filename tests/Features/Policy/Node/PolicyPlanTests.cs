@@ -1,8 +1,11 @@
 using System.Collections.Immutable;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
+using Fabric.History;
 using Fabric.Messages;
 using Fabric.Node.Tests.Pipeline;
+using Fabric.Ovs.OpenFlow;
+using Fabric.Ovs.Tracing;
 using Fabric.Policy;
 using Fabric.TestSetup;
 
@@ -119,6 +122,19 @@ public sealed class PolicyPlanTests
         var changed = on.Except(off).Order(StringComparer.Ordinal).ToArray();
         Assert.Equal(3, changed.Length);
         Assert.Equal(off.Except(on).Order(StringComparer.Ordinal), changed.Select(t => t.Replace("actions=CONTROLLER:0", "actions=drop", StringComparison.Ordinal)));
+    }
+
+    [Fact]
+    public void A_trace_ends_at_the_flow_that_drops_and_not_at_the_lookups_for_its_copies()
+    {
+        var drop = Flow.Parse("table=100 actions=resubmit(,101),resubmit(,131),CONTROLLER:0");
+        var tables = FlowTables.Of([Flow.Parse("actions=goto_table:100"), drop, Flow.Parse("table=131 actions=meter:163851")]);
+        var traced = PacketTrace.Run(tables, Packet.From(Match.Any.Ip().InPort(11)), new TraceOptions());
+
+        var trace = PolicyFeature.ForJournals().OfType<ITraceStep>().Single().AdjustTrace(traced);
+
+        Assert.Equal(drop, trace.Steps[^1].Flow);
+        Assert.Equal(drop, Assert.IsType<TraceVerdict.Dropped>(trace.Verdict).Flow);
     }
 
     private static NodeState Selected(IEnumerable<int> peers) => PolicyStates.Of(PolicyStates.BridgeOf(PipelineExample.Network))
