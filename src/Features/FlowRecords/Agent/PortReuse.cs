@@ -4,11 +4,14 @@ using Fabric.Ovs.Unixctl;
 namespace Fabric.FlowRecords.Agent;
 
 /// <summary>Finds the connections of the userspace datapath that have the addresses and ports of an earlier one. One thread at a time.</summary>
-/// <remarks>Its entries have no id. A reuse shows only in that a closed entry is open again or expires later, and several between two dumps look like one.</remarks>
+/// <remarks>Entries have no id. A reuse shows in that a closed entry opens again or expires later, and several between two dumps look like one.</remarks>
 internal sealed class PortReuse(TimeProvider time)
 {
     /// <summary>A tenth of the source ports that Linux uses for one destination. A client that takes more is likely to use some twice.</summary>
     internal const int MaxDistinctPorts = 1400;
+
+    /// <summary>The timeout with which Open vSwitch closes an entry.</summary>
+    internal const int ClosedSeconds = 30;
 
     private readonly Dictionary<ConnectionKey, (int Closed, int Reused, int Indistinct)> _flows = [];
     private Dictionary<long, long> _closedTimeouts = [], _previousTimeouts = [];
@@ -35,8 +38,10 @@ internal sealed class PortReuse(TimeProvider time)
         var isReused = wasClosed && (!isClosed || entry.TimeoutSeconds > timeout + 1 - _pauseSeconds);
         // The datagrams of an earlier and a later socket can never be told apart.
         var isIndistinct = isNew || isReused || key.Protocol == PortRange.Udp;
+        // A port that rests for longer than the pause between two dumps hides no connection.
+        var hadJustClosed = wasClosed && timeout + 1 > ClosedSeconds - _pauseSeconds;
         var flow = _flows.GetValueOrDefault(key);
-        _flows[key] = (flow.Closed + (wasClosed ? 1 : 0), flow.Reused + (isReused ? 1 : 0), flow.Indistinct + (isIndistinct ? 1 : 0));
+        _flows[key] = (flow.Closed + (hadJustClosed ? 1 : 0), flow.Reused + (hadJustClosed && isReused ? 1 : 0), flow.Indistinct + (isIndistinct ? 1 : 0));
         return isReused;
     }
 

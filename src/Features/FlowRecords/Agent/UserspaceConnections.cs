@@ -17,7 +17,7 @@ internal sealed class UserspaceConnections(ConnectionSums sums, OutcomeHints hin
     private static readonly TimeSpan s_maxDecidableAge = TimeSpan.FromSeconds(28);
 
     /// <summary>How long Open vSwitch keeps a closed connection. Dumps at longer intervals miss some connections.</summary>
-    private static readonly TimeSpan s_closedEntryLifetime = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan s_closedEntryLifetime = TimeSpan.FromSeconds(PortReuse.ClosedSeconds);
 
     private readonly PendingAttempts _attempts = new(sums, hints);
     private readonly PortReuse _reuse = new(time);

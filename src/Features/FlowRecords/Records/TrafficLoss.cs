@@ -26,7 +26,7 @@ public sealed record TrafficLoss(NodeName Node, TrafficLossKind Kind, DateTimeOf
         TrafficLossCause.None => KindDescription,
         TrafficLossCause.Size => $"deleted {Count} records of its busiest clients{(MayHideConnections ? "" : "' failed attempts")}, above --flow-records-size",
         TrafficLossCause.Damage => "lost its records, because their file was damaged, emptied or deleted",
-        TrafficLossCause.PortReuse => "counted too few connections of a client that reused its source ports quickly",
+        TrafficLossCause.PortReuse => "may have counted too few connections of a client that reused its source ports quickly",
     };
 
     private string KindDescription => Kind switch

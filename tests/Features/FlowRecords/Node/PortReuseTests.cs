@@ -25,12 +25,13 @@ public sealed class PortReuseTests
     }
 
     [Theory]
-    [InlineData(5, false)]
-    [InlineData(50, true)]
-    public void Frequent_reuse_is_a_loss(int reused, bool isLoss)
+    [InlineData(29, 5, false)]
+    [InlineData(29, 50, true)]
+    [InlineData(20, 50, false)]
+    public void Frequent_and_quick_reuse_is_a_loss(int timeout, int reused, bool isLoss)
     {
-        Assert.False(Dump(Enumerable.Range(1, 100).Select(port => (port, "TIME_WAIT", 20))).IsLoss);
-        Assert.Equal((reused, isLoss), Dump(Enumerable.Range(1, 100).Select(port => (port, "TIME_WAIT", port <= reused ? 29 : 18))));
+        Assert.False(Dump(Enumerable.Range(1, 100).Select(port => (port, "TIME_WAIT", timeout))).IsLoss);
+        Assert.Equal((reused, isLoss), Dump(Enumerable.Range(1, 100).Select(port => (port, "TIME_WAIT", port <= reused ? 29 : timeout - 2))));
     }
 
     [Fact]
