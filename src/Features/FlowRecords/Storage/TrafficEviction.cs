@@ -92,15 +92,17 @@ internal sealed class TrafficEviction
 
     private void EvictFlows(long hour, bool onlyFailed)
     {
+        var minutes = string.Join(',', Enumerable.Range(0, (int)(Hour / Minute)).Select(minute => hour + minute * Minute));
         foreach (var chunk in ChooseFlows(hour, onlyFailed).Chunk(RowsPerTransaction))
         {
             _connection.InWriteTransaction(() =>
             {
-                var ids = string.Join(',', chunk.Select(row => row.Flow));
+                // The plus sign makes SQLite scan the range of each bucket, instead of seeking each flow in each.
+                var flows = $"flow BETWEEN {chunk[0].Flow} AND {chunk[^1].Flow} AND +flow IN ({string.Join(',', chunk.Select(row => row.Flow))})";
                 foreach (var table in TrafficTable.OfFlows)
                 {
-                    _connection.Execute($"DELETE FROM {table.Name} WHERE width = {Hour} AND start = {hour} AND flow IN ({ids})");
-                    _connection.Execute($"DELETE FROM {table.Name} WHERE width = {Minute} AND start >= {hour} AND start < {hour + Hour} AND flow IN ({ids})");
+                    _connection.Execute($"DELETE FROM {table.Name} WHERE width = {Hour} AND start = {hour} AND {flows}");
+                    _connection.Execute($"DELETE FROM {table.Name} WHERE width = {Minute} AND start IN ({minutes}) AND {flows}");
                 }
                 var unused = chunk.Select(row => row.Flow).Where(id => _flows[id].Hours == 0);
                 _connection.Execute($"DELETE FROM flow WHERE id IN ({string.Join(',', unused)})");
@@ -115,7 +117,7 @@ internal sealed class TrafficEviction
         using var select = _connection.PrepareOnce($"""
             SELECT flow, first, last, NOT EXISTS(SELECT 1 {Outcomes} AND kind = {(int)TrafficOutcome.Established}) AND max(1, connections) <= (
               SELECT sum(count) {Outcomes} AND kind IN ({(int)TrafficOutcome.Refused}, {(int)TrafficOutcome.Unanswered}, {(int)TrafficOutcome.Unreachable}))
-            FROM total WHERE width = {Hour} AND start = {hour}
+            FROM total WHERE width = {Hour} AND start = {hour} ORDER BY flow
             """);
         var chosen = new List<(long, long, long)>();
         while (_file.HasExcess && select.Step())

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Runtime.InteropServices;
+using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Fabric.Actors;
@@ -22,6 +23,7 @@ public static class TrafficReader
         var sums = query.Limit == 0 ? [] : Sum(connection, since, until, cancellationToken);
         using var flow = connection.PrepareOnce("SELECT json FROM flow WHERE id = ?1");
         var (records, omitted) = (ImmutableArray.CreateBuilder<TrafficRecord>(), sums.Count);
+        var name = Encoding.UTF8.GetBytes(query.Filter.Pod?.Split('/')[^1] ?? query.Filter.Namespace ?? "");
         // Flows that were not allowed have odd ids, and come first.
         foreach (var (id, sum) in sums.OrderByDescending(s => (s.Key & 1, s.Value.Outcomes.Failed > 0, s.Value.Counts.TotalBytes, s.Value.Counts.Connections)))
         {
@@ -29,7 +31,8 @@ public static class TrafficReader
             if (records.Count == query.Limit)
                 break;
             omitted--;
-            if (flow.Bind(1, id).Step() && Decode(flow.Utf8(0), StoredTrafficJson.Default.TrafficFlow, path) is var found && query.Filter.MayMatch(found)
+            if (flow.Bind(1, id).Step() && MayInvolve(flow.Utf8(0), name)
+                && Decode(flow.Utf8(0), StoredTrafficJson.Default.TrafficFlow, path) is var found && query.Filter.MayMatch(found)
                 && sum.ToRecord(node, found) is var record && query.Where?.Invoke(record) != false)
                 records.Add(record);
             flow.Reset();
@@ -52,6 +55,10 @@ public static class TrafficReader
         }
         return (pods, pods.Select(pod => (DateTimeOffset?)pod.First).Append(start > 0 ? FromUnixMs(start) : null).Min());
     }
+
+    /// <summary>Avoids decoding the many flows of a scan. Another node may know the pod behind a node or an unnamed address.</summary>
+    private static bool MayInvolve(ReadOnlySpan<byte> json, ReadOnlySpan<byte> name) => json.IndexOf(name) >= 0
+        || json.IndexOf("\"kind\":\"node\""u8) >= 0 || json.Count("\"kind\":\"pod\""u8) > json.Count("\"pod\":"u8);
 
     /// <summary>Sums each flow's counts. Whole hours are read from hourly totals, so that querying a day costs little more than an hour.</summary>
     private static Dictionary<long, FlowSum> Sum(SqliteConnection connection, long since, long until, CancellationToken cancellationToken)

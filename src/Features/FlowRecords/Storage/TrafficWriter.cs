@@ -89,7 +89,7 @@ public sealed class TrafficWriter : IDisposable
         }
     }
 
-    /// <summary>Stores the trusted time, and moves what was recorded while the clock was ahead to the present. Every query would include it otherwise.</summary>
+    /// <summary>Stores the trusted time, and moves what was recorded while the clock was ahead to the present, out of later queries.</summary>
     public void Settle(NodeName node, RetentionTime now)
     {
         _connection.Execute($"INSERT OR REPLACE INTO clock VALUES(0, {now.Trusted.ToUnixTimeMilliseconds()})");

@@ -72,6 +72,24 @@ public sealed class TrafficFileTests : IDisposable
         Assert.Equal((TrafficOutcome.Refused, TrafficOutcome.Reset), (flow.Buckets.Single().Outcome, flow.SocketFailures!.Value.Single().Outcome));
     }
 
+    [Theory]
+    [InlineData(null, "bank/vault")]
+    [InlineData("bank", null)]
+    public void A_filter_by_name_keeps_the_flows_whose_pod_another_node_may_know(string? ns, string? pod)
+    {
+        var vault = Pod("vault-1", "10.244.2.9", B, "bank");
+        TrafficFlow[] wanted =
+        [
+            Direct with { Target = vault }, Direct with { Target = Unnamed(vault) },
+            Direct with { Source = new(IpAddress.Parse("10.244.1.1"), Fabric.Policy.TrafficEndKind.Node, A) },
+        ];
+        Write([.. wanted.Append(Direct).Select(flow => Record(flow))]);
+
+        var found = TrafficReader.Read(File, A, new TrafficQuery(Noon, null, new TrafficFilter { Namespace = ns, Pod = pod }), default);
+
+        Assert.Equal(wanted.ToHashSet(), found.Records.Select(record => record.Flow).ToHashSet());
+    }
+
     [Fact]
     public void The_limit_keeps_denied_flows_and_the_largest()
     {
