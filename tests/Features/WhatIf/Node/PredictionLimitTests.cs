@@ -94,6 +94,29 @@ public sealed class PredictionLimitTests
         Assert.StartsWith(message, refusal.Message, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(TrafficLossKind.Flows, TrafficLossCause.Size, 3)]
+    [InlineData(TrafficLossKind.Store, TrafficLossCause.Damage, 3)]
+    [InlineData(TrafficLossKind.Denied, TrafficLossCause.Size, 0)]
+    [InlineData(TrafficLossKind.Events, TrafficLossCause.PortReuse, 0)]
+    public async Task A_loss_counts_as_missing_records_if_it_may_hide_a_connection(TrafficLossKind kind, TrafficLossCause cause, int exitCode)
+    {
+        _lab.Supply = node => node with { Losses = [new TrafficLoss(node.Node, kind, _lab.Now, _lab.Now, 1) { Cause = cause }] };
+        Assert.Equal(exitCode, WhatIfCommand.ExitCodeOf(await _lab.PredictAsync(s_narrow)));
+    }
+
+    [Fact]
+    public void A_team_gets_no_request_of_a_pod_that_has_outlasted_an_earlier_namespace()
+    {
+        var client = new TrafficEnd(IpAddress.Parse("10.244.1.5"), TrafficEndKind.Pod) { Namespace = Shop, Pod = "web", Created = _lab.Now };
+        var own = new RecordedRequest(new TrafficFlow(client, new(IpAddress.Parse("192.0.2.1"), TrafficEndKind.External), 6, 443), _lab.Now, _lab.Now);
+        var earlier = own with { Flow = own.Flow with { Source = client with { Created = _lab.Now.AddSeconds(-1) } } };
+
+        var seen = new TeamView(Shop, _lab.Now).Restrict(new NodeRequests(new NodeName(NodeA), _lab.Now, [], [earlier, own], []));
+
+        Assert.Equal(own, Assert.Single(seen.Requests));
+    }
+
     [Fact]
     public async Task A_team_learns_that_another_namespace_would_lose_a_connection_and_not_why()
     {
