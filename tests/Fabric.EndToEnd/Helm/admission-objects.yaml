@@ -70,6 +70,6 @@ apiVersion: fabric.cni.dev/v1alpha1
 kind: NodeNetwork
 metadata: {name: gone}
 ---
-apiVersion: policy.networking.k8s.io/v1alpha2
+apiVersion: policy.networking.k8s.io/v1beta1
 kind: ClusterNetworkPolicy
 metadata: {name: all}
