@@ -2286,9 +2286,51 @@ spec:
           or with the key "network" of their CNI configuration.
         properties:
           spec:
-            description: The network's settings. They are immutable once the status
-              has a VNI.
+            description: The network's settings. The subnets, the VNI and the routing
+              are immutable once the status has a VNI.
             properties:
+              allowStaticAddresses:
+                description: Whether pods may choose their address and MAC. The default
+                  is false.
+                type: boolean
+              namespaceSelector:
+                description: Selects the namespaces whose pods may join. An empty
+                  selector selects all. The default is none.
+                properties:
+                  matchExpressions:
+                    items:
+                      properties:
+                        key:
+                          maxLength: 317
+                          pattern: ^[A-Za-z0-9][A-Za-z0-9_./-]*$
+                          type: string
+                        operator:
+                          enum:
+                          - In
+                          - NotIn
+                          - Exists
+                          - DoesNotExist
+                          type: string
+                        values:
+                          items:
+                            maxLength: 63
+                            pattern: ^[A-Za-z0-9_.-]*$
+                            type: string
+                          maxItems: 256
+                          type: array
+                      required:
+                      - key
+                      - operator
+                      type: object
+                    maxItems: 64
+                    type: array
+                  matchLabels:
+                    additionalProperties:
+                      maxLength: 63
+                      pattern: ^[A-Za-z0-9_.-]*$
+                      type: string
+                    type: object
+                type: object
               routed:
                 description: Routes between this and all other routed networks. By
                   default the network is isolated.
@@ -2395,8 +2437,10 @@ spec:
         type: object
         x-kubernetes-validations:
         - message: a network is immutable; recreate it once no pod uses it
-          rule: '!has(oldSelf.status) || !has(oldSelf.status.vni) || self.spec ==
-            oldSelf.spec'
+          rule: '!has(oldSelf.status) || !has(oldSelf.status.vni) || self.spec.subnets
+            == oldSelf.spec.subnets && (has(self.spec.vni) ? self.spec.vni : 0) ==
+            (has(oldSelf.spec.vni) ? oldSelf.spec.vni : 0) && (has(self.spec.routed)
+            && self.spec.routed) == (has(oldSelf.spec.routed) && oldSelf.spec.routed)'
     served: true
     storage: true
     subresources:
@@ -2444,6 +2488,9 @@ spec:
     - jsonPath: .status.conditions[?(@.type=="Ready")].status
       name: Ready
       type: string
+    - jsonPath: .status.lastUpdated
+      name: Heartbeat
+      type: date
     - jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
@@ -2463,8 +2510,9 @@ spec:
     schema:
       openAPIV3Schema:
         description: The network status of a node, named like the node. Its agent
-          writes it on changes, up to 30 s late. While the agent is down, the condition
-          Ready reports that, and all other fields keep their last values.
+          writes it on changes, up to 30 s late, and else as a heartbeat. While the
+          agent is down, the condition Ready reports that, and all other fields keep
+          their last values.
         properties:
           status:
             properties:
@@ -2527,6 +2575,8 @@ spec:
                 maxItems: 20
                 type: array
               lastUpdated:
+                description: The agent's last write. It writes every minute; beyond
+                  600 nodes less often, down to every 500 s with 5,000.
                 format: date-time
                 type: string
               mtu:
@@ -2794,6 +2844,11 @@ spec:
                 - Blocks
                 - Persistent
                 type: string
+              allowStaticAddresses:
+                description: Whether a pod without a claim may choose its address
+                  by an annotation. It needs spec.allocation Persistent. The default
+                  is false.
+                type: boolean
               autoAssign:
                 default: true
                 description: Whether selected pods get the pool without asking for
@@ -4107,6 +4162,557 @@ metadata:
   name: fabric-remoting
   namespace: fabric-system
 type: Opaque
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: fabric-authority
+spec:
+  failurePolicy: Fail
+  matchConditions:
+  - expression: request.userInfo.username == 'system:serviceaccount:fabric-system:fabric-node'
+    name: is-agent
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
+    resourceRules:
+    - apiGroups:
+      - ""
+      apiVersions:
+      - '*'
+      operations:
+      - UPDATE
+      resources:
+      - secrets
+      scope: '*'
+  validations:
+  - expression: size(oldObject.?data.orValue({})) == 0
+    message: a Fabric agent may create the certificate authority, but not replace
+      it (docs/operate/security.md)
+  - expression: |-
+      [dyn(object).?metadata.orValue({})].all(n, [dyn(oldObject).?metadata.orValue({})].all(o,
+      n.all(k, k in ['managedFields', 'resourceVersion'] || k in o && n[k] == o[k]) && o.all(k, k in ['managedFields', 'resourceVersion'] || k in n)))
+      && object.?immutable == oldObject.?immutable
+    message: a Fabric agent may not change a Secret's metadata, or make it immutable
+  variables:
+  - expression: request.userInfo.?extra[?'authentication.kubernetes.io/node-name'].orValue([''])[0]
+    name: node
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: fabric-claims
+spec:
+  failurePolicy: Fail
+  matchConditions:
+  - expression: request.userInfo.username == 'system:serviceaccount:fabric-system:fabric-node'
+    name: is-agent
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
+    resourceRules:
+    - apiGroups:
+      - fabric.cni.dev
+      apiVersions:
+      - '*'
+      operations:
+      - CREATE
+      - UPDATE
+      - DELETE
+      resources:
+      - podipclaims
+      scope: '*'
+  validations:
+  - expression: |-
+      request.operation == 'UPDATE'
+      || 'fabric.cni.dev/created-for' in (request.operation == 'CREATE' ? dyn(object) : dyn(oldObject)).metadata.?annotations.orValue({})
+    message: a Fabric agent may create and delete only PodIPClaims with the annotation
+      fabric.cni.dev/created-for
+  - expression: |-
+      request.operation != 'UPDATE' || ('fabric.cni.dev/created-for' in oldObject.metadata.?annotations.orValue({})
+        || oldObject.metadata.?ownerReferences.orValue([]).exists(r, r.kind in ['Pod', 'StatefulSet'])
+      ? object.?spec == oldObject.?spec
+        && [dyn(object).?metadata.orValue({})].all(n, [dyn(oldObject).?metadata.orValue({})].all(o,
+        n.all(k, k in ["managedFields","resourceVersion","finalizers","annotations","ownerReferences"] || k in o && n[k] == o[k]) && o.all(k, k in ["managedFields","resourceVersion","finalizers","annotations","ownerReferences"] || k in n)))
+        && [dyn(object).?metadata.?annotations.orValue({})].all(n, [dyn(oldObject).?metadata.?annotations.orValue({})].all(o,
+        n.all(k, k == "fabric.cni.dev/created-for" || k in o && n[k] == o[k]) && o.all(k, k == "fabric.cni.dev/created-for" || k in n)))
+        && object.metadata.?finalizers.orValue([]).filter(f, !(f in ["fabric.cni.dev/ip-protection"]))
+          == oldObject.metadata.?finalizers.orValue([]).filter(f, !(f in ["fabric.cni.dev/ip-protection"]))
+      : object.?spec == oldObject.?spec
+        && [dyn(object).?metadata.orValue({})].all(n, [dyn(oldObject).?metadata.orValue({})].all(o,
+        n.all(k, k in ["managedFields","resourceVersion","finalizers","annotations"] || k in o && n[k] == o[k]) && o.all(k, k in ["managedFields","resourceVersion","finalizers","annotations"] || k in n)))
+        && [dyn(object).?metadata.?annotations.orValue({})].all(n, [dyn(oldObject).?metadata.?annotations.orValue({})].all(o,
+        n.all(k, k == "" || k in o && n[k] == o[k]) && o.all(k, k == "" || k in n)))
+        && object.metadata.?finalizers.orValue([]).filter(f, !(f in ["fabric.cni.dev/ip-protection"]))
+          == oldObject.metadata.?finalizers.orValue([]).filter(f, !(f in ["fabric.cni.dev/ip-protection"])))
+    message: a Fabric agent may change only its finalizer on a PodIPClaim, and the
+      owner of one that belongs to a pod or a StatefulSet
+  variables:
+  - expression: request.userInfo.?extra[?'authentication.kubernetes.io/node-name'].orValue([''])[0]
+    name: node
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: fabric-events
+spec:
+  failurePolicy: Fail
+  matchConditions:
+  - expression: request.userInfo.username == 'system:serviceaccount:fabric-system:fabric-node'
+    name: is-agent
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
+    resourceRules:
+    - apiGroups:
+      - ""
+      apiVersions:
+      - '*'
+      operations:
+      - CREATE
+      - UPDATE
+      resources:
+      - events
+      scope: '*'
+  validations:
+  - expression: |-
+      request.operation != 'CREATE' || object.?source.?component.orValue('') == 'fabric-node' && object.?source.?host.orValue('') == variables.node
+      && object.?reportingComponent.orValue('') == 'fabric.cni.dev/fabric-node' && object.?reportingInstance.orValue('') == variables.node
+    message: a Fabric agent may create Events only as fabric-node on its own node
+  - expression: |-
+      request.operation != 'UPDATE' || oldObject.?source.?component.orValue('') == 'fabric-node'
+      && dyn(object).all(k, k in ['metadata', 'count', 'lastTimestamp', 'message'] || k in dyn(oldObject) && dyn(object)[k] == dyn(oldObject)[k])
+      && [dyn(object).?metadata.orValue({})].all(n, [dyn(oldObject).?metadata.orValue({})].all(o,
+      n.all(k, k in ['managedFields', 'resourceVersion'] || k in o && n[k] == o[k]) && o.all(k, k in ['managedFields', 'resourceVersion'] || k in n)))
+    message: a Fabric agent may change only the count, time and message of Fabric's
+      Events
+  variables:
+  - expression: request.userInfo.?extra[?'authentication.kubernetes.io/node-name'].orValue([''])[0]
+    name: node
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: fabric-finalizers
+spec:
+  failurePolicy: Fail
+  matchConditions:
+  - expression: request.userInfo.username == 'system:serviceaccount:fabric-system:fabric-node'
+    name: is-agent
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
+    resourceRules:
+    - apiGroups:
+      - fabric.cni.dev
+      apiVersions:
+      - '*'
+      operations:
+      - UPDATE
+      resources:
+      - networks
+      - podippools
+      scope: '*'
+  validations:
+  - expression: |-
+      object.?spec == oldObject.?spec
+      && [dyn(object).?metadata.orValue({})].all(n, [dyn(oldObject).?metadata.orValue({})].all(o,
+      n.all(k, k in ["managedFields","resourceVersion","finalizers","annotations"] || k in o && n[k] == o[k]) && o.all(k, k in ["managedFields","resourceVersion","finalizers","annotations"] || k in n)))
+      && [dyn(object).?metadata.?annotations.orValue({})].all(n, [dyn(oldObject).?metadata.?annotations.orValue({})].all(o,
+      n.all(k, k == "" || k in o && n[k] == o[k]) && o.all(k, k == "" || k in n)))
+      && object.metadata.?finalizers.orValue([]).filter(f, !(f in ["fabric.cni.dev/network","fabric.cni.dev/ip-protection"]))
+        == oldObject.metadata.?finalizers.orValue([]).filter(f, !(f in ["fabric.cni.dev/network","fabric.cni.dev/ip-protection"]))
+    message: a Fabric agent may change only its finalizer on a Network or a PodIPPool
+  variables:
+  - expression: request.userInfo.?extra[?'authentication.kubernetes.io/node-name'].orValue([''])[0]
+    name: node
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: fabric-node-network-deletions
+spec:
+  failurePolicy: Fail
+  matchConditions:
+  - expression: request.userInfo.username == 'system:serviceaccount:fabric-system:fabric-node'
+    name: is-agent
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
+    resourceRules:
+    - apiGroups:
+      - fabric.cni.dev
+      apiVersions:
+      - '*'
+      operations:
+      - DELETE
+      resources:
+      - nodenetworks
+      scope: '*'
+  paramKind:
+    apiVersion: v1
+    kind: Node
+  validations:
+  - expression: oldObject.metadata.name != params.metadata.name
+    message: a Fabric agent may delete only a NodeNetwork whose Node is gone
+  variables:
+  - expression: request.userInfo.?extra[?'authentication.kubernetes.io/node-name'].orValue([''])[0]
+    name: node
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: fabric-node-networks
+spec:
+  failurePolicy: Fail
+  matchConditions:
+  - expression: request.userInfo.username == 'system:serviceaccount:fabric-system:fabric-node'
+    name: is-agent
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
+    resourceRules:
+    - apiGroups:
+      - fabric.cni.dev
+      apiVersions:
+      - '*'
+      operations:
+      - CREATE
+      - UPDATE
+      resources:
+      - nodenetworks
+      - nodenetworks/status
+      scope: '*'
+  validations:
+  - expression: request.operation != 'CREATE' || object.metadata.name == variables.node
+    message: a Fabric agent may create only its own NodeNetwork
+  - expression: |-
+      request.operation != 'UPDATE' || object.metadata.name == variables.node
+      || [dyn(object).?status.orValue({})].all(n, [dyn(oldObject).?status.orValue({})].all(o,
+      n.all(k, k == 'conditions' || k in o && n[k] == o[k]) && o.all(k, k == 'conditions' || k in n)))
+      && object.?status.?conditions.orValue([]).filter(c, c.type != 'Ready') == oldObject.?status.?conditions.orValue([]).filter(c, c.type != 'Ready')
+      && object.?status.?conditions.orValue([]).exists(c, c.type == 'Ready' && c.status != 'True')
+    message: a Fabric agent may change another node's NodeNetwork only by marking
+      it as not Ready
+  variables:
+  - expression: request.userInfo.?extra[?'authentication.kubernetes.io/node-name'].orValue([''])[0]
+    name: node
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: fabric-nodes
+spec:
+  failurePolicy: Fail
+  matchConditions:
+  - expression: request.userInfo.username == 'system:serviceaccount:fabric-system:fabric-node'
+    name: is-agent
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
+    resourceRules:
+    - apiGroups:
+      - ""
+      apiVersions:
+      - '*'
+      operations:
+      - UPDATE
+      resources:
+      - nodes
+      - nodes/status
+      scope: '*'
+  validations:
+  - expression: object.metadata.name == variables.node
+    message: a Fabric agent may change only its own Node
+  - expression: |-
+      [dyn(object).?metadata.orValue({})].all(n, [dyn(oldObject).?metadata.orValue({})].all(o,
+      n.all(k, k in ['managedFields', 'resourceVersion'] || k in o && n[k] == o[k]) && o.all(k, k in ['managedFields', 'resourceVersion'] || k in n)))
+    message: a Fabric agent may not change a Node's metadata
+  - expression: |-
+      [dyn(object).?spec.orValue({})].all(n, [dyn(oldObject).?spec.orValue({})].all(o,
+      n.all(k, k == 'taints' || k in o && n[k] == o[k]) && o.all(k, k == 'taints' || k in n)))
+      && object.?spec.?taints.orValue([]).all(t, t in oldObject.?spec.?taints.orValue([]))
+      && oldObject.?spec.?taints.orValue([]).all(t, t.key == "" || t in object.?spec.?taints.orValue([]))
+    message: a Fabric agent may change a Node's spec only by removing the startup
+      taint
+  - expression: |-
+      [dyn(object).?status.orValue({})].all(n, [dyn(oldObject).?status.orValue({})].all(o,
+      n.all(k, k in ['conditions', 'capacity'] || k in o && n[k] == o[k]) && o.all(k, k in ['conditions', 'capacity'] || k in n)))
+      && [dyn(object).?status.?capacity.orValue({})].all(n, [dyn(oldObject).?status.?capacity.orValue({})].all(o,
+      n.all(k, k.startsWith("ovs-cni.network.kubevirt.io/") || k in o && n[k] == o[k]) && o.all(k, k.startsWith("ovs-cni.network.kubevirt.io/") || k in n)))
+      && object.?status.?conditions.orValue([]).filter(c, c.type != 'NetworkUnavailable')
+        == oldObject.?status.?conditions.orValue([]).filter(c, c.type != 'NetworkUnavailable')
+    message: a Fabric agent may change only the condition NetworkUnavailable and the
+      bridge resources in a Node's status
+  variables:
+  - expression: request.userInfo.?extra[?'authentication.kubernetes.io/node-name'].orValue([''])[0]
+    name: node
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: fabric-ovn4nfv
+spec:
+  failurePolicy: Fail
+  matchConditions:
+  - expression: request.userInfo.username == 'system:serviceaccount:fabric-system:fabric-node'
+    name: is-agent
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
+    resourceRules:
+    - apiGroups:
+      - k8s.plugin.opnfv.org
+      - kubernetes.onap.io
+      apiVersions:
+      - '*'
+      operations:
+      - UPDATE
+      resources:
+      - networks
+      - providernetworks
+      - networkchainings
+      - onapnetworks
+      scope: '*'
+  validations:
+  - expression: |-
+      object.?spec == oldObject.?spec
+      && [dyn(object).?metadata.orValue({})].all(n, [dyn(oldObject).?metadata.orValue({})].all(o,
+      n.all(k, k in ["managedFields","resourceVersion","finalizers","annotations"] || k in o && n[k] == o[k]) && o.all(k, k in ["managedFields","resourceVersion","finalizers","annotations"] || k in n)))
+      && [dyn(object).?metadata.?annotations.orValue({})].all(n, [dyn(oldObject).?metadata.?annotations.orValue({})].all(o,
+      n.all(k, k == "fabric.cni.dev/vni" || k in o && n[k] == o[k]) && o.all(k, k == "fabric.cni.dev/vni" || k in n)))
+      && object.metadata.?finalizers.orValue([]).filter(f, !(f in ["fabric.cni.dev/network","nfnCleanUpNetwork","nfnCleanUpProviderNetwork","nfnCleanUpNetworkChain"]))
+        == oldObject.metadata.?finalizers.orValue([]).filter(f, !(f in ["fabric.cni.dev/network","nfnCleanUpNetwork","nfnCleanUpProviderNetwork","nfnCleanUpNetworkChain"]))
+    message: a Fabric agent may change only the finalizer and the annotation fabric.cni.dev/vni
+      on an object of ovn4nfv
+  variables:
+  - expression: request.userInfo.?extra[?'authentication.kubernetes.io/node-name'].orValue([''])[0]
+    name: node
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: fabric-pods
+spec:
+  failurePolicy: Fail
+  matchConditions:
+  - expression: request.userInfo.username == 'system:serviceaccount:fabric-system:fabric-node'
+    name: is-agent
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
+    resourceRules:
+    - apiGroups:
+      - ""
+      apiVersions:
+      - '*'
+      operations:
+      - UPDATE
+      resources:
+      - pods/status
+      scope: '*'
+  validations:
+  - expression: variables.node != '' && oldObject.spec.?nodeName.orValue('') == variables.node
+    message: a Fabric agent may change only the pods of its own node
+  - expression: |-
+      [dyn(object).?metadata.orValue({})].all(n, [dyn(oldObject).?metadata.orValue({})].all(o,
+      n.all(k, k in ['managedFields', 'resourceVersion', 'annotations'] || k in o && n[k] == o[k]) && o.all(k, k in ['managedFields', 'resourceVersion', 'annotations'] || k in n)))
+      && [dyn(object).?metadata.?annotations.orValue({})].all(n, [dyn(oldObject).?metadata.?annotations.orValue({})].all(o,
+      n.all(k, k in ['k8s.v1.cni.cncf.io/network-status', 'k8s.plugin.opnfv.org/ovnInterfaces', 'ovnIfaceList'] || k in o && n[k] == o[k]) && o.all(k, k in ['k8s.v1.cni.cncf.io/network-status', 'k8s.plugin.opnfv.org/ovnInterfaces', 'ovnIfaceList'] || k in n)))
+      && object.?status == oldObject.?status
+    message: a Fabric agent may change only the annotations that list a pod's interfaces
+  variables:
+  - expression: request.userInfo.?extra[?'authentication.kubernetes.io/node-name'].orValue([''])[0]
+    name: node
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: fabric-policy-status
+spec:
+  failurePolicy: Fail
+  matchConditions:
+  - expression: request.userInfo.username == 'system:serviceaccount:fabric-system:fabric-node'
+    name: is-agent
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
+    resourceRules:
+    - apiGroups:
+      - policy.networking.k8s.io
+      apiVersions:
+      - '*'
+      operations:
+      - UPDATE
+      resources:
+      - clusternetworkpolicies/status
+      scope: '*'
+  validations:
+  - expression: |-
+      object.?status.?conditions.orValue([]).filter(c, c.type != 'fabric.cni.dev/Accepted')
+        == oldObject.?status.?conditions.orValue([]).filter(c, c.type != 'fabric.cni.dev/Accepted')
+    message: a Fabric agent may change only its own condition of a ClusterNetworkPolicy
+  variables:
+  - expression: request.userInfo.?extra[?'authentication.kubernetes.io/node-name'].orValue([''])[0]
+    name: node
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: fabric-services
+spec:
+  failurePolicy: Fail
+  matchConditions:
+  - expression: request.userInfo.username == 'system:serviceaccount:fabric-system:fabric-node'
+    name: is-agent
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
+    resourceRules:
+    - apiGroups:
+      - ""
+      apiVersions:
+      - '*'
+      operations:
+      - UPDATE
+      resources:
+      - services/status
+      scope: '*'
+  validations:
+  - expression: |-
+      [dyn(object).?metadata.orValue({})].all(n, [dyn(oldObject).?metadata.orValue({})].all(o,
+      n.all(k, k in ['managedFields', 'resourceVersion'] || k in o && n[k] == o[k]) && o.all(k, k in ['managedFields', 'resourceVersion'] || k in n)))
+      && [dyn(object).?status.orValue({})].all(n, [dyn(oldObject).?status.orValue({})].all(o,
+      n.all(k, k == 'loadBalancer' || k in o && n[k] == o[k]) && o.all(k, k == 'loadBalancer' || k in n)))
+    message: a Fabric agent may change only a Service's status.loadBalancer
+  - expression: object.spec.?loadBalancerClass.orValue('') in ['', 'fabric.cni.dev/load-balancer',
+      'io.cilium/bgp-control-plane', 'io.cilium/l2-announcer']
+    message: a Fabric agent may not change a Service of another load balancer class
+  - expression: object.?status.?loadBalancer.?ingress.orValue([]).all(i, has(i.ip)
+      && !has(i.hostname))
+    message: a Fabric agent may give a Service only IP addresses
+  - expression: |-
+      object.?status.?loadBalancer.?ingress.orValue([]).all(i, !has(i.ip)
+        || i.ip.matches('^([1-9][0-9]*[.]|[1-9a-f][0-9a-f]{2,3}:)')
+        && !i.ip.matches('^(127[.]|169[.]0*254[.]|22[4-9][.]|2[3-5][0-9][.]|fe[89ab].:|ff..:)'))
+    message: a Fabric agent may not give a Service a loopback, link-local, multicast
+      or reserved address
+  variables:
+  - expression: request.userInfo.?extra[?'authentication.kubernetes.io/node-name'].orValue([''])[0]
+    name: node
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: fabric-authority
+spec:
+  policyName: fabric-authority
+  validationActions:
+  - Deny
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: fabric-claims
+spec:
+  policyName: fabric-claims
+  validationActions:
+  - Deny
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: fabric-events
+spec:
+  policyName: fabric-events
+  validationActions:
+  - Deny
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: fabric-finalizers
+spec:
+  policyName: fabric-finalizers
+  validationActions:
+  - Deny
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: fabric-node-network-deletions
+spec:
+  paramRef:
+    parameterNotFoundAction: Allow
+    selector: {}
+  policyName: fabric-node-network-deletions
+  validationActions:
+  - Deny
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: fabric-node-networks
+spec:
+  policyName: fabric-node-networks
+  validationActions:
+  - Deny
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: fabric-nodes
+spec:
+  policyName: fabric-nodes
+  validationActions:
+  - Deny
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: fabric-ovn4nfv
+spec:
+  policyName: fabric-ovn4nfv
+  validationActions:
+  - Deny
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: fabric-pods
+spec:
+  policyName: fabric-pods
+  validationActions:
+  - Deny
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: fabric-policy-status
+spec:
+  policyName: fabric-policy-status
+  validationActions:
+  - Deny
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: fabric-services
+spec:
+  policyName: fabric-services
+  validationActions:
+  - Deny
 ---
 apiVersion: apps/v1
 kind: DaemonSet

@@ -38,12 +38,15 @@ spec:
           required: [spec]
           x-kubernetes-validations:
             # A rejected spec can be corrected until the network has a VNI.
-            - rule: "!has(oldSelf.status) || !has(oldSelf.status.vni) || self.spec == oldSelf.spec"
+            - rule: >-
+                !has(oldSelf.status) || !has(oldSelf.status.vni) || self.spec.subnets == oldSelf.spec.subnets
+                && (has(self.spec.vni) ? self.spec.vni : 0) == (has(oldSelf.spec.vni) ? oldSelf.spec.vni : 0)
+                && (has(self.spec.routed) && self.spec.routed) == (has(oldSelf.spec.routed) && oldSelf.spec.routed)
               message: a network is immutable; recreate it once no pod uses it
           properties:
             spec:
               type: object
-              description: The network's settings. They are immutable once the status has a VNI.
+              description: The network's settings. The subnets, the VNI and the routing are immutable once the status has a VNI.
               required: [subnets]
               properties:
                 vni:
@@ -55,6 +58,29 @@ spec:
                 routed:
                   type: boolean
                   description: Routes between this and all other routed networks. By default the network is isolated.
+                namespaceSelector:
+                  type: object
+                  description: Selects the namespaces whose pods may join. An empty selector selects all. The default is none.
+                  properties:
+                    matchLabels:
+                      type: object
+                      additionalProperties: {type: string, maxLength: 63, pattern: '^[A-Za-z0-9_.-]*$'}
+                    matchExpressions:
+                      type: array
+                      maxItems: 64
+                      items:
+                        type: object
+                        required: [key, operator]
+                        properties:
+                          key: {type: string, maxLength: 317, pattern: '^[A-Za-z0-9][A-Za-z0-9_./-]*$'}
+                          operator: {type: string, enum: [In, NotIn, Exists, DoesNotExist]}
+                          values:
+                            type: array
+                            maxItems: 256
+                            items: {type: string, maxLength: 63, pattern: '^[A-Za-z0-9_.-]*$'}
+                allowStaticAddresses:
+                  type: boolean
+                  description: Whether pods may choose their address and MAC. The default is false.
                 subnets:
                   type: array
                   description: At most one subnet of each IP family. Subnets of different networks may overlap, unless both are routed.

@@ -31,6 +31,7 @@ spec:
         - {name: Peers Up, type: integer, jsonPath: .status.peers.up}
         - {name: Failing, type: integer, jsonPath: .status.peers.failing}
         - {name: Ready, type: string, jsonPath: '.status.conditions[?(@.type=="Ready")].status'}
+        - {name: Heartbeat, type: date, jsonPath: .status.lastUpdated}
         - {name: Age, type: date, jsonPath: .metadata.creationTimestamp}
         - {name: MTU, type: integer, priority: 1, jsonPath: .status.mtu}
         - {name: Version, type: string, priority: 1, jsonPath: .status.agentVersion}
@@ -39,7 +40,7 @@ spec:
         openAPIV3Schema:
           type: object
           description: >-
-            The network status of a node, named like the node. Its agent writes it on changes, up to 30 s late.
+            The network status of a node, named like the node. Its agent writes it on changes, up to 30 s late, and else as a heartbeat.
             While the agent is down, the condition Ready reports that, and all other fields keep their last values.
           properties:
             status:
@@ -93,7 +94,10 @@ spec:
                       vtep: {type: string}
                       reason: {type: string}
                       since: {type: string, format: date-time}
-                lastUpdated: {type: string, format: date-time}
+                lastUpdated:
+                  type: string
+                  format: date-time
+                  description: The agent's last write. It writes every minute; beyond 600 nodes less often, down to every 500 s with 5,000.
                 conditions:
                   type: array
                   x-kubernetes-list-type: map

@@ -130,6 +130,9 @@ spec:
                   type: boolean
                   description: Whether selected pods get the pool without asking for it by an annotation or a claim. The default is true.
                   default: true
+                allowStaticAddresses:
+                  type: boolean
+                  description: Whether a pod without a claim may choose its address by an annotation. It needs spec.allocation Persistent. The default is false.
                 overflow:
                   type: boolean
                   description: Whether selected pods get the pool automatically only when their node's pod CIDR is full. It needs spec.allocation Blocks.
