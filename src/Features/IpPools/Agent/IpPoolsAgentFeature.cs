@@ -31,7 +31,7 @@ public sealed class IpPoolsAgentFeature : AgentFeature
             return;
         services.AddSingleton<AllocationFollower>().AddSingleton<StreamFollower>(s => s.GetRequiredService<AllocationFollower>())
             .AddPart<PoolWatch>().AddPart<RouteRecorder>().AddPart<PoolReconciler>().AddPart<MissedPoolReporter>()
-            .AddPart<WaitingPodReporter>().AddSingleton<ClaimWaitAdvice>()
+            .AddPart<WaitingPodReporter>().AddPart<PoolAnnotator>().AddSingleton<ClaimWaitAdvice>()
             .AddSingleton<LocalPools>().AddSingleton<PoolBlockManager>().AddSingleton<ClaimBinder>().AddSingleton<PoolSelector>()
             .AddSingleton<IPodAddressSource, PoolAddressSource>()
             .AddSingleton<IpPoolStatus>().AddStatus<IpPoolStatus>().AddSingleton<IMetricSource>(s => s.GetRequiredService<IpPoolStatus>())

@@ -13,7 +13,8 @@ namespace Fabric.IpPools.Agent;
 /// <summary>Gives a pod's first interface the addresses of its pool, or refuses the ADD. Lives on the event loop.</summary>
 internal sealed class PoolAddressSource(
     PoolSelector selector, PoolWatch poolWatch, MissedPoolReporter missedPools, WaitingPodReporter waitingPods, PoolBlockManager blockManager,
-    ClaimBinder claims, LocalBlocks blocks, NodeProjection projection, KubernetesLink kubernetes, TimeProvider time) : IPodAddressSource
+    PoolAnnotator annotator, ClaimBinder claims, LocalBlocks blocks, NodeProjection projection, KubernetesLink kubernetes, TimeProvider time)
+    : IPodAddressSource
 {
     public const string AddressPending = "FabricAddressPending";
 
@@ -30,8 +31,8 @@ internal sealed class PoolAddressSource(
                 ? Refuse(request, $"it requests both a PodIPPool and the virtual network {network.Network}: remove one annotation") : null);
         if (summary is not null && poolWatch.IsStarting)
             await poolWatch.Changed.UntilAsync(() => !poolWatch.IsStarting, s_firstListTimeout, time, cancellationToken);
-        // A claim may be created before its pool.
-        if (!selector.HasPools && summary is not ({ RequestsPool: true } or { UsesClaim: true }))
+        // A claim may be created before its pool, and a pod may be restored before it.
+        if (!selector.HasPools && summary is not ({ RequestsPool: true } or { UsesClaim: true } or { RestoredPool: not null }))
             return default;
         // A repeated ADD gets the same result, even if the pools have changed.
         if (projection.State.Ports.GetValueOrDefault(desired.Attachment)?.Request is { } first)
@@ -49,6 +50,7 @@ internal sealed class PoolAddressSource(
     {
         claims.OnAddCompleted(attachment);
         missedPools.Wake();
+        annotator.Wake();
     }
 
     private async Task<(AddressGrant? Grant, CniError? Error)> GrantAsync(

@@ -15,6 +15,30 @@ public sealed class BlockPoolTests
     private const string Pools = "podippools";
 
     [Fact]
+    public void A_pod_that_is_restored_before_its_pool_waits_for_it_and_the_original_does_not() => Play(world =>
+    {
+        world.PutPool("web", Subnets(1, 6));
+        var original = world.Start("original", 0, "web");
+        var recorded = $"web/{original.Pod.Uid}";
+        world.Await(() => AssignedPool("original") == recorded, "the pod has its pool in an annotation");
+        world.Finish(original.DelAsync);
+        world.Delete("podippools", "web");
+        world.Await(() => world.Find("podippools", "web") is null, "the pool is gone");
+        Assert.StartsWith("10.244.", world.Add(world.NewSandbox(original.Runtime, original.Pod)).Addresses, StringComparison.Ordinal);
+        world.Await(() => AssignedPool("original") is null, "the annotation is gone");
+
+        var restored = world.Schedule("restored", 1, "web", Annotation("assigned-ip-pool", recorded));
+        world.MustRefuse(restored, 11, "it was restored from a pod of PodIPPool web, which is not in effect");
+        world.PutPool("web", Subnets(1, 6));
+
+        Assert.StartsWith("10.60.1.", world.Add(restored).Addresses, StringComparison.Ordinal);
+        world.Await(() => AssignedPool("restored") == $"web/{restored.Pod.Uid}", "the annotation is the new pod's");
+
+        string? AssignedPool(string pod) => world.Kubernetes.List("", "v1", "pods").Select(o => o["metadata"]!).Single(meta => $"{meta["name"]}" == pod)
+            ["annotations"]?["fabric.cni.dev/assigned-ip-pool"]?.ToString();
+    });
+
+    [Fact]
     public void A_node_takes_more_blocks_for_a_burst_of_pods_that_come_with_their_pool() => Play(world =>
     {
         world.PutPool("web", Subnets(1, 6));

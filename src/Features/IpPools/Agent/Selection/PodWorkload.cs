@@ -7,6 +7,9 @@ internal static class PodWorkload
 {
     public const string PoolAnnotation = "fabric.cni.dev/ip-pool", ClaimAnnotation = "fabric.cni.dev/ip-claim";
 
+    /// <summary>Fabric writes POOL/UID into it. The uid tells a restored pod from the original, which does not wait for a pool that was deleted.</summary>
+    public const string AssignedPoolAnnotation = "fabric.cni.dev/assigned-ip-pool";
+
     /// <summary>A StatefulSet gives each of its pods this label, with the pod's name.</summary>
     public const string PodNameLabel = "statefulset.kubernetes.io/pod-name";
 
@@ -17,6 +20,11 @@ internal static class PodWorkload
         public string? RequestedClaim => pod.Annotation(ClaimAnnotation);
 
         public bool RequestsPool => (pod.RequestedPool ?? pod.RequestedClaim) is not null;
+
+        /// <summary>The pool of the pod that it was restored or copied from; null if there is none.</summary>
+        public string? RestoredPool => pod.Annotation(AssignedPoolAnnotation)?.Split('/') is [var pool, var uid] && uid != pod.Uid ? pool : null;
+
+        public string AssignmentTo(string pool) => $"{pool}/{pod.Uid}";
 
         public string ClaimKey => $"{pod.Namespace}/{pod.RequestedClaim ?? pod.Name}";
 

@@ -65,6 +65,11 @@ internal sealed class PoolSelector(
             return new PodSelection(Choose(pod, null));
         if (summary.RequestedClaim is { } name && NodeName.Validate(name) is not null)
             return Refused($"the annotation {PodWorkload.ClaimAnnotation} must be the name of a PodIPClaim in the pod's namespace, not '{name}'");
+        if (summary is { RestoredPool: { } restored, RequestsPool: false } && !Pools.Any(pool => pool.Name == restored))
+        {
+            return Undecided($"it was restored from a pod of PodIPPool {restored}, which is not in effect: restore that pool, or remove the pod's "
+                + $"annotation {PodWorkload.AssignedPoolAnnotation} to get other addresses");
+        }
         var (key, choice) = (summary.ClaimKey, Choose(pod, summary.RequestedPool));
         var (isPersistent, stored) = (choice is PoolChoice.Chosen { Pool.Allocation: PoolAllocation.Persistent }, cluster.State?.Claims.GetValueOrDefault(key));
         // A pod keeps its claim even if another pool would select it now.
