@@ -143,11 +143,13 @@ public sealed class BlockPoolTests
     [Fact]
     public void A_pod_is_told_of_a_pool_that_its_node_could_not_know() => Play(world =>
     {
+        var pod = world.Schedule("a", 0, "web");
+        world.Pass(5);
         world.Kubernetes.IsDown = true;
         world.Kubernetes.BreakWatches(ApiFault.Unreachable);
         world.Pass(1);
         world.PutPool("web", Subnets(1, 6));
-        world.Start("a", 0, "web");
+        world.Add(pod);
 
         world.Kubernetes.Heal();
 
