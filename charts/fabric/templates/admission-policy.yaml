@@ -42,9 +42,9 @@ spec:
   validations:
     - message: a Fabric agent may change only the pods of its own node
       expression: variables.node != '' && oldObject.spec.?nodeName.orValue('') == variables.node
-    - message: a Fabric agent may change only the annotations that list a pod's interfaces
+    - message: a Fabric agent may change only the annotations that list a pod's interfaces and its pool
       expression: |-
-        {{- $notes := "k in ['k8s.v1.cni.cncf.io/network-status', 'k8s.plugin.opnfv.org/ovnInterfaces', 'ovnIfaceList']" }}
+        {{- $notes := "k in ['k8s.v1.cni.cncf.io/network-status', 'k8s.plugin.opnfv.org/ovnInterfaces', 'ovnIfaceList', 'fabric.cni.dev/assigned-ip-pool']" }}
         {{- include "fabric.unchanged" (dict "path" "metadata" "except" "k in ['managedFields', 'resourceVersion', 'annotations']") | nindent 8 }}
         && {{ include "fabric.unchanged" (dict "path" "metadata.?annotations" "except" $notes) | indent 8 | trim }}
         && object.?status == oldObject.?status

@@ -7,7 +7,8 @@ public sealed class AdmissionPolicyTests(AdmissionPolicyLab lab) : IClassFixture
 {
     private const string NetworkIsUp = """{"status": {"conditions": [{"type": "NetworkUnavailable", "status": "False"}]}}""";
 
-    private const string Interfaces = """{"metadata": {"annotations": {"k8s.v1.cni.cncf.io/network-status": "[]", "ovnIfaceList": "[]"}}}""";
+    private const string Interfaces =
+        """{"metadata": {"annotations": {"k8s.v1.cni.cncf.io/network-status": "[]", "ovnIfaceList": "[]", "fabric.cni.dev/assigned-ip-pool": "a/b"}}}""";
 
     private const string Address = """{"status": {"loadBalancer": {"ingress": [{"ip": "192.0.2.65"}, {"ip": "2001:db8::5"}]}}}""";
 
