@@ -110,7 +110,8 @@ public sealed class VirtualIpTests(FloatingAddressLab lab) : IClassFixture<Float
             PutPool(name, $"10.91.{number}.10-10.91.{number}.11");
             lab.Server.Apply($$$"""
                 {apiVersion: v1, kind: Service, metadata: {name: {{{name}}}, namespace: default},
-                 spec: {type: LoadBalancer, clusterIP: 10.96.0.9{{{number}}}, clusterIPs: [10.96.0.9{{{number}}}], ports: [{port: 80, nodePort: 3006{{{number}}} }]}}
+                 spec: {type: LoadBalancer, clusterIP: 10.96.0.9{{{number}}}, clusterIPs: [10.96.0.9{{{number}}}],
+                        ports: [{port: 80, nodePort: 3006{{{number}}} }]}}
                 """);
 
             await LabWait.UntilAsync(async () => await AddressOfAsync(name) is not null, "the Service has an address", Long);
