@@ -158,7 +158,7 @@ internal static class FabricCommand
             "fabric ui --journal night.fabric-journal.gz", "fabric ui --journal node-a.db --journal node-b.db");
         tree.Add(CommandGroup.Troubleshooting, tree.ListFirst(new CheckCommand(common, kubectl).Create(tree.SetExamples), rank: 50));
         tree.Add(CommandGroup.Troubleshooting, new SupportBundleCommand(common, kubectl).Create(), "fabric support-bundle",
-            "fabric support-bundle incident.tar.gz --since 2h --redact",
+            "fabric support-bundle incident.tar.gz --since 2h --redact=false",
             "fabric support-bundle --local");
         tree.Add(CommandGroup.Other, RelayCommand.Create(common));
         tree.Add(CommandGroup.Other, ProbeCommand.Create());
