@@ -159,24 +159,6 @@ metadata:
   {{- with (.serviceAccount).annotations }}
   annotations: {{ toJson . }}
   {{- end }}
-{{- if not .s3.url }}
----
-apiVersion: v1
-kind: PersistentVolumeClaim
-metadata:
-  name: fabric-history
-  namespace: fabric-system
-  annotations:
-    helm.sh/resource-policy: keep
-    argocd.argoproj.io/sync-options: Prune=false,Delete=false
-spec:
-  accessModes: [ReadWriteOnce]
-  {{- with .volume.storageClassName }}
-  storageClassName: {{ quote . }}
-  {{- end }}
-  resources:
-    requests: {storage: {{ quote .volume.size }}}
-{{- end }}
 {{- if .createCertificates }}
 {{- range list "fabric-history-server" "fabric-history-agent" }}
 {{- $stored := lookup "v1" "Secret" "fabric-system" . }}

@@ -9,6 +9,7 @@ metadata:
     # Deleting a definition deletes its objects.
     helm.sh/resource-policy: keep
     argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    {{- include "fabric.crdSurvivesRollback" (list $ "networks.k8s.plugin.opnfv.org") }}
 spec:
   group: k8s.plugin.opnfv.org
   scope: Namespaced
@@ -58,6 +59,7 @@ metadata:
     # Deleting a definition deletes its objects.
     helm.sh/resource-policy: keep
     argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    {{- include "fabric.crdSurvivesRollback" (list $ "providernetworks.k8s.plugin.opnfv.org") }}
 spec:
   group: k8s.plugin.opnfv.org
   scope: Namespaced
@@ -118,6 +120,7 @@ metadata:
     # Deleting a definition deletes its objects.
     helm.sh/resource-policy: keep
     argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    {{- include "fabric.crdSurvivesRollback" (list $ "networkchainings.k8s.plugin.opnfv.org") }}
 spec:
   group: k8s.plugin.opnfv.org
   scope: Namespaced
@@ -148,6 +151,7 @@ metadata:
     # Deleting a definition deletes its objects.
     helm.sh/resource-policy: keep
     argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    {{- include "fabric.crdSurvivesRollback" (list $ "onapnetworks.kubernetes.onap.io") }}
 spec:
   group: kubernetes.onap.io
   scope: Namespaced

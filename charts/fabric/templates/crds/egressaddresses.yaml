@@ -6,6 +6,7 @@ metadata:
     # Deleting a definition deletes its objects.
     helm.sh/resource-policy: keep
     argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    {{- include "fabric.crdSurvivesRollback" (list $ "egressaddresses.fabric.cni.dev") }}
 spec:
   group: fabric.cni.dev
   scope: Cluster

@@ -8,8 +8,7 @@ metadata:
     # Deleting a definition deletes its objects.
     helm.sh/resource-policy: keep
     argocd.argoproj.io/sync-options: Prune=false,Delete=false
-  labels:
-    app.kubernetes.io/name: fabric
+    {{- include "fabric.crdSurvivesRollback" (list $ "journalsnapshots.fabric.cni.dev" (dict "app.kubernetes.io/name" "fabric")) }}
 spec:
   group: fabric.cni.dev
   scope: Namespaced
