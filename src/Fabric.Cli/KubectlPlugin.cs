@@ -62,14 +62,16 @@ internal static class KubectlPlugin
             return exitCode;
         if (await pods.ChooseAsync(node, isQuiet: node is null && !call.DependsOnNode) is not { } pod)
             return ExitCode.Unreachable;
-        if (isWebUi)
-        {
-            // The web UI runs locally for the browser, and reaches the agent through a relay.
-            await using var relay = new AdminRelay(() =>
-                kubectl.Start(AgentPods.ExecArguments(pod, AdminRelay.CommandName), captureStdout: true, hasInput: true));
-            return await FabricCommand.InvokeAsync(["--admin-socket", relay.Path, .. args], serveUi);
-        }
-        return await ExecAsync(call, pods, pod);
+        Func<Task<int>> run = isWebUi ? () => ServeWebUiAsync(call, pod) : () => ExecAsync(call, pods, pod);
+        return await (InstalledFeatures.Of<IAgentGateway>() is [var gateway] ? gateway.RunWithGrantAsync(kubectl, pods.ChosenNode, run) : run());
+    }
+
+    /// <summary>The web UI runs locally for the browser, and reaches the agent through a relay.</summary>
+    private static async Task<int> ServeWebUiAsync(PluginCommand call, string pod)
+    {
+        await using var relay = new AdminRelay(() =>
+            call.Kubectl.Start(AgentPods.ExecArguments(pod, AdminRelay.CommandName), captureStdout: true, hasInput: true));
+        return await call.RunLocallyAsync(["--admin-socket", relay.Path, .. call.Arguments]);
     }
 
     private static async Task<int> ExecAsync(PluginCommand call, AgentPods pods, string pod)

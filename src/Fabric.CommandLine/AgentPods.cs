@@ -21,6 +21,9 @@ public sealed class AgentPods(Kubectl kubectl)
 
     private readonly ConcurrentDictionary<string, bool> _marksSuccess = [];
 
+    /// <summary>The node of the pod that <see cref="ChooseAsync"/> has returned.</summary>
+    public string ChosenNode { get; private set; } = "";
+
     /// <summary>The notice that names the chosen node, if the user did not specify one.</summary>
     public static string ChosenNodeNotice(string node) => $"fabric: querying node {node}; choose another with kubectl fabric --node NAME";
 
@@ -67,11 +70,13 @@ public sealed class AgentPods(Kubectl kubectl)
         {
             if (!pods[0].IsReady && !isQuiet)
                 ProgressLine.WriteMessage($"fabric: the agent of {pods[0].Node} is not ready; if the node is down, kubectl gives up after 30 s");
+            ChosenNode = pods[0].Node;
             return pods[0].Name;
         }
         var chosen = await FindResponsivePodAsync(new Queue<Pod>(pods.Take(MaxProbes)));
         if (!isQuiet)
             ProgressLine.WriteMessage(ChosenNodeNotice(chosen.Node));
+        ChosenNode = chosen.Node;
         return chosen.Name;
     }
 

@@ -35,7 +35,7 @@ internal sealed class ServerCommand
     private readonly Option<string> _metrics =
         StringOption("--metrics-address", "[IP]:PORT", "Serves /metrics and /healthz", $":{ArchiveRoutes.DefaultPort + 1}");
     private readonly Option<string> _kubernetes = StringOption("--kubernetes", "off|in-cluster|KUBECONFIG", "The cluster of the agents and users", "off");
-    private readonly Option<string> _verifyNodes = Switch("--verify-nodes", "With --kubernetes: an agent may upload only its own node's history", "off");
+    private readonly Option<string> _verifyNodes = Switch("--verify-nodes", "With --kubernetes: an agent may upload and read only its own node's history", "off");
     private readonly Option<string> _createCertificates =
         Switch("--create-certificates", "With --kubernetes: fill and renew the Secrets with the certificates", "off");
     private readonly Option<string> _questions = Switch("--questions", "With --kubernetes: answer the queries that RBAC allows", "on");

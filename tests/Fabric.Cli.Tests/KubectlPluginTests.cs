@@ -39,6 +39,14 @@ public sealed class KubectlPluginTests : IDisposable
         Assert.EndsWith("fabric-node-a1 -c fabric-node -- fabric --mark-success members\n", run.Asked, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task It_first_lets_the_chosen_agent_read_the_archive()
+    {
+        var run = await RunAsync("x7 node-b False\na1 node-a True\n", "why", "-A");
+
+        Assert.Matches("""patch configmap -n fabric-system fabric-history-readers .*\{"data":\{"node-a":"[^"]+"\}\}\n[\s\S]* why -A\n$""", run.Asked);
+    }
+
     [Theory]
     [InlineData("why -A")]
     [InlineData("status --all-nodes")]

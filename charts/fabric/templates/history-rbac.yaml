@@ -27,7 +27,7 @@ metadata:
   name: fabric-history
 rules:
 {{- if include "fabric.history.verifiesNodes" . }}
-  # Which node an upload comes from.
+  # Which node a request comes from.
   - apiGroups: [authentication.k8s.io]
     resources: [tokenreviews]
     verbs: [create]
@@ -80,6 +80,11 @@ rules:
   - apiGroups: [""]
     resources: [pods]
     verbs: [list]
+  # Through which agents users are asking.
+  - apiGroups: [""]
+    resources: [configmaps]
+    resourceNames: [fabric-history-readers]
+    verbs: [get, patch]
 {{- end }}
 {{- if .Values.history.createCertificates }}
   # The chart creates them, because with create the server could get any service account's token.
@@ -111,6 +116,15 @@ metadata:
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: fabric-history}
 subjects:
   - {kind: ServiceAccount, name: fabric-history, namespace: fabric-system}
+{{- if include "fabric.history.verifiesNodes" . }}
+---
+# kubectl fabric enters the node through which a user asks. Only then may its agent read other nodes' history.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: fabric-history-readers
+  namespace: fabric-system
+{{- end }}
 ---
 # The agents' leader deletes the APIService while the server is down, because it would block the deletion of namespaces.
 apiVersion: rbac.authorization.k8s.io/v1

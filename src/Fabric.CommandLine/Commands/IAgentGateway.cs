@@ -8,6 +8,9 @@ public interface IAgentGateway : IContribution
 {
     /// <returns>The exit code; null to fall back to kubectl exec.</returns>
     Task<int?> RunAsync(PluginCommand command);
+
+    /// <summary>Runs a command that kubectl exec sends to a node's agent, and meanwhile lets that agent read the feature's data for the user.</summary>
+    Task<int> RunWithGrantAsync(Kubectl kubectl, string node, Func<Task<int>> run);
 }
 
 /// <summary>One call of <c>kubectl fabric</c>.</summary>

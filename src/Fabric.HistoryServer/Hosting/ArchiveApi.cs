@@ -7,10 +7,20 @@ using Microsoft.AspNetCore.Http;
 
 namespace Fabric.HistoryServer;
 
+internal enum ArchiveCaller
+{
+    Agent,
+    ClusterViewer,
+
+    /// <summary>The query of a namespace-scoped user. It must not see storage errors, because they may name other namespaces' keys.</summary>
+    Team,
+}
+
 /// <summary>Serves <see cref="ArchiveRoutes"/> to authenticated agents, which upload and read segments (time slices of a node's history).</summary>
 /// <param name="nodes">Null if any agent may upload any node's history.</param>
 internal sealed class ArchiveApi(IObjectStore store, SegmentCatalog catalog, SegmentReceiver receiver, NodeIndex index, Maintenance maintenance,
-    ServerHealth health, ServerMetrics metrics, RefusalLog refusals, TimeProvider time, NodeAuthorizer? nodes = null) : IDisposable
+    ServerHealth health, ServerMetrics metrics, RefusalLog refusals, TimeProvider time, NodeAuthorizer? nodes = null, ReadAuthorizer? readers = null)
+    : IDisposable
 {
     /// <summary>Bounds the memory of concurrent uploads: each takes one permit per MiB, rounded up.</summary>
     private readonly ConcurrencyLimiter _uploads = new(new ConcurrencyLimiterOptions { PermitLimit = 2 * (Segment.MaxBytes >> 20), QueueLimit = 2000 });
@@ -41,10 +51,7 @@ internal sealed class ArchiveApi(IObjectStore store, SegmentCatalog catalog, Seg
         return context.Response.WriteAsJsonAsync(new AdminError(error.Message, null, null, []), AdminJson.Default.AdminError, null, context.RequestAborted);
     }
 
-    /// <param name="hidesErrors">
-    /// Replaces the text of storage errors. True for a namespace-scoped user, because they may name other namespaces' keys.
-    /// </param>
-    public async Task HandleAsync(HttpContext context, bool hidesErrors = false)
+    public async Task HandleAsync(HttpContext context, ArchiveCaller caller)
     {
         var (request, isUpload) = (context.Request, HttpMethods.IsPut(context.Request.Method));
         var isDispatched = false;
@@ -56,6 +63,8 @@ internal sealed class ArchiveApi(IObjectStore store, SegmentCatalog catalog, Seg
             using var lease = await limiter.AcquireAsync(isUpload ? (int)(request.ContentLength!.Value >> 20) + 1 : 1, context.RequestAborted);
             if (!lease.IsAcquired)
                 throw new ArchiveException(HttpStatusCode.ServiceUnavailable, "the server is overloaded; if this persists, add replicas");
+            if (caller == ArchiveCaller.Agent && readers is not null)
+                await AuthorizeReadAsync(readers, request, context.RequestAborted);
             isDispatched = true;
             await DispatchAsync(context, context.RequestAborted);
         }
@@ -65,8 +74,8 @@ internal sealed class ArchiveApi(IObjectStore store, SegmentCatalog catalog, Seg
                 refusals.RecordUpload(context.Features.Get<SegmentId>(), context.Connection.RemoteIpAddress, e.Message);
             else if (e.Status >= HttpStatusCode.InternalServerError)
                 refusals.RecordFailure(e.Message);
-            var isStorageError = isDispatched && e.Status >= HttpStatusCode.InternalServerError;
-            await WriteErrorAsync(context, hidesErrors && isStorageError ? new ArchiveException(e.Status, "the history server can't read its storage") : e);
+            var isHidden = caller == ArchiveCaller.Team && isDispatched && e.Status >= HttpStatusCode.InternalServerError;
+            await WriteErrorAsync(context, isHidden ? new ArchiveException(e.Status, "the history server can't read its storage") : e);
         }
         metrics.CountRequest(isUpload, context.Response.StatusCode);
     }
@@ -83,6 +92,25 @@ internal sealed class ArchiveApi(IObjectStore store, SegmentCatalog catalog, Seg
 
     private static NodeName ParseNode(HttpRequest request) =>
         NodeName.TryParse($"{request.Query["node"]}", null, out var node) ? node : throw Invalid(request, "node", "a node's name");
+
+    private static SegmentId ParseKey(HttpRequest request) => SegmentId.Parse($"{request.Query["key"]}") ?? throw Invalid(request, "key", "a segment's key");
+
+    private static string? TokenOf(HttpRequest request) => $"{request.Headers.Authorization}".Split(' ', 2) is ["Bearer", { Length: > 0 } token] ? token : null;
+
+    private static Task AuthorizeReadAsync(ReadAuthorizer readers, HttpRequest request, CancellationToken cancellationToken)
+    {
+        // Uploads have their own check. The list of nodes and a node's position tell an agent nothing about pods.
+        if (HttpMethods.IsPut(request.Method) || request.Path.Value is ArchiveRoutes.Nodes or ArchiveRoutes.Position)
+            return Task.CompletedTask;
+        NodeName? owner = request.Path.Value switch
+        {
+            ArchiveRoutes.Segments => ParseNode(request),
+            ArchiveRoutes.Segment => ParseKey(request).Node,
+            _ => null,
+        };
+        NodeName? reader = NodeName.TryParse($"{request.Headers[ArchiveRoutes.ReaderHeader]}", null, out var node) ? node : null;
+        return readers.AuthorizeAsync(reader, TokenOf(request), owner, cancellationToken);
+    }
 
     private static string ParsePrefix(HttpRequest request) => $"{request.Query["prefix"]}" is var prefix && IndexTerms.IsValid(prefix)
         ? prefix
@@ -132,8 +160,7 @@ internal sealed class ArchiveApi(IObjectStore store, SegmentCatalog catalog, Seg
         Volatile.Write(ref _lastUploadTicks, time.GetUtcNow().UtcTicks);
         var segment = await ReadSegmentAsync(request, cancellationToken);
         request.HttpContext.Features.Set(segment.Id);
-        var token = $"{request.Headers.Authorization}".Split(' ', 2) is ["Bearer", { Length: > 0 } bearer] ? bearer : null;
-        await (nodes?.AuthorizeAsync(segment.Id.Node, token, cancellationToken) ?? Task.CompletedTask);
+        await (nodes?.AuthorizeAsync(segment.Id.Node, TokenOf(request), cancellationToken) ?? Task.CompletedTask);
         var node = segment.Header.Identity;
         _lastUploaders = [.. node.Addresses.Where(address => !node.PodCidrs.Any(cidr => cidr.Contains(address))).Take(1).Union(_lastUploaders).Take(3)];
         await receiver.StoreAsync(segment, cancellationToken);
@@ -143,7 +170,7 @@ internal sealed class ArchiveApi(IObjectStore store, SegmentCatalog catalog, Seg
 
     private async Task SendAsync(HttpContext context, CancellationToken cancellationToken)
     {
-        var id = SegmentId.Parse($"{context.Request.Query["key"]}") ?? throw Invalid(context.Request, "key", "a segment's key");
+        var id = ParseKey(context.Request);
         using var memory = _downloads.Open();
         var bytes = await store.GetAsync(id.Key, cancellationToken, memory) ?? throw new ArchiveException(HttpStatusCode.NotFound, $"{id.Key} does not exist");
         (context.Response.ContentType, context.Response.ContentLength) = ("application/octet-stream", bytes.Length);

@@ -50,7 +50,7 @@ internal static class ServerHost
         if (api is not null)
             builder.Services.AddSingleton(api);
         if (options.VerifiesNodes)
-            builder.Services.AddSingleton<NodeAuthorizer>();
+            builder.Services.AddSingleton<NodeAuthorizer>().AddSingleton<ReadAuthorizer>();
         if (options.CreatesCertificates)
             builder.Services.AddSingleton<CertificateSecrets>();
         if (options.Users is { } users)
@@ -74,7 +74,7 @@ internal static class ServerHost
         var services = kestrel.ApplicationServices;
         var (archive, metrics) = (services.GetRequiredService<ArchiveApi>(), services.GetRequiredService<ServerMetrics>());
         var (tls, refusals) = (services.GetRequiredService<ArchiveTls>(), services.GetRequiredService<RefusalLog>());
-        kestrel.Listen(options.Address, Serve(context => archive.HandleAsync(context),
+        kestrel.Listen(options.Address, Serve(context => archive.HandleAsync(context, ArchiveCaller.Agent),
             client => tls.CreateServerOptions(ArchiveTls.AgentName, reason => refusals.RecordConnection("agents", client, reason))));
         kestrel.Listen(options.MetricsAddress, Serve(context => ServeMonitoringAsync(context, metrics), null));
         if (options.Users is null)

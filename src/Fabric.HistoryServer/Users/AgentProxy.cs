@@ -10,7 +10,8 @@ namespace Fabric.HistoryServer;
 
 /// <summary>Forwards admin requests to an agent, which refuses those that would change something. Thread-safe.</summary>
 /// <remarks>Any agent can answer for any node. The proxy tries the agent on the server's own node first, then those that last uploaded history.</remarks>
-internal sealed partial class AgentProxy(ArchiveTls tls, UserApiOptions options, ArchiveApi archive, ILogger<AgentProxy> log) : IDisposable
+internal sealed partial class AgentProxy(ArchiveTls tls, UserApiOptions options, ArchiveApi archive, ILogger<AgentProxy> log, ReadAuthorizer? readers = null)
+    : IDisposable
 {
     /// <summary>Stays below an agent's limit of 64 connections.</summary>
     private const int MaxConnections = 48;
@@ -46,9 +47,13 @@ internal sealed partial class AgentProxy(ArchiveTls tls, UserApiOptions options,
         if (HttpMethods.IsGet(incoming.Method)
             && incoming.Path.Value is ArchiveRoutes.Nodes or ArchiveRoutes.Segments or ArchiveRoutes.Segment or ArchiveRoutes.Index)
         {
-            await archive.HandleAsync(context, hidesErrors);
+            await archive.HandleAsync(context, hidesErrors ? ArchiveCaller.Team : ArchiveCaller.ClusterViewer);
             return;
         }
+
+        // The connected agent evaluates what-if and policy test itself, and reads the archive for them.
+        if (HttpMethods.IsPost(incoming.Method) && readers is not null)
+            await readers.GrantAsync(await ChooseNodeAsync(cancellationToken), cancellationToken);
 
         using var request = new HttpRequestMessage(HttpMethod.Parse(incoming.Method), UrlOf(incoming.Path + incoming.QueryString));
         request.Headers.Add(HistoryApi.NodeHeader, Uri.EscapeDataString(path[0]));

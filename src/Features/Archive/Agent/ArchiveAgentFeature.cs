@@ -26,7 +26,10 @@ public sealed class ArchiveAgentFeature : AgentFeature
         if (archive.Service is { } service)
             services.AddPart(s => s.Create<HistoryServiceWatcher>(service));
         services.AddSingleton(archive)
-            .AddSingleton(s => new ServerConnection(archive, s.GetService<HistoryServiceWatcher>(), s.GetRequiredService<TimeProvider>()))
+            .AddSingleton(s => new ServerConnection(archive, s.GetService<HistoryServiceWatcher>(), s.GetRequiredService<TimeProvider>())
+            {
+                Node = options.NodeName,
+            })
             .AddPart<Uploader>().AddStatus<Uploader>().AddSingleton<IMetricSource>(s => s.GetRequiredService<Uploader>())
             .AddSingleton<IAdminRoutes, ArchiveProxy>().AddSingleton<IArchivedRequests, ArchivedRequests>();
         if (archive.QueryAddress is not null)

@@ -35,6 +35,9 @@ internal sealed class ServerConnection : IDisposable
         };
     }
 
+    /// <summary>The agent's own node. A server that verifies nodes refuses reads without it.</summary>
+    public NodeName? Node { get; init; }
+
     /// <param name="body">Null for a GET, otherwise it is a PUT.</param>
     /// <exception cref="ArchiveException">The server can't be reached, or refuses the request.</exception>
     public async Task<byte[]> SendAsync(string path, byte[]? body, CancellationToken cancellationToken)
@@ -42,8 +45,10 @@ internal sealed class ServerConnection : IDisposable
         try
         {
             using var request = new HttpRequestMessage(body is null ? HttpMethod.Get : HttpMethod.Put, path);
-            if (body is not null)
-                (request.Content, request.Headers.Authorization) = (new ByteArrayContent(body), await ReadTokenAsync(cancellationToken));
+            request.Content = body is null ? null : new ByteArrayContent(body);
+            request.Headers.Authorization = await ReadTokenAsync(cancellationToken);
+            if (Node is { } node)
+                request.Headers.Add(ArchiveRoutes.ReaderHeader, node.Value);
             using var response = await _http.SendAsync(request, cancellationToken);
             var content = await response.Content.ReadAsByteArrayAsync(cancellationToken);
             return response.IsSuccessStatusCode ? content

@@ -18,6 +18,9 @@ public static class ArchiveRoutes
     /// <summary>Returns the time from which a node's own files are complete. Only agents serve it.</summary>
     public const string HistoryStart = "/v1/history/horizon";
 
+    /// <summary>The header in which an agent names its own node. Its token proves that.</summary>
+    public const string ReaderHeader = "Fabric-Reader";
+
     public static string RangeQuery(DateTimeOffset? since, DateTimeOffset? until) =>
         string.Join('&', new[] { (Name: "since", Time: since), (Name: "until", Time: until) }
             .Where(bound => bound.Time is not null).Select(bound => $"{bound.Name}={Rfc3339TimeConverter.Text(bound.Time!.Value)}"));

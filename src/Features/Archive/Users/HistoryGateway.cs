@@ -41,6 +41,40 @@ internal sealed class HistoryGateway : IAgentGateway
         return await IsAllowedAsync(proxy, listAgentPods, interrupt.Token) ? null : ExitCode.Unreachable;
     }
 
+    public async Task<int> RunWithGrantAsync(Kubectl kubectl, string node, Func<Task<int>> run)
+    {
+        // Without a history server, or without the right, the command still runs. Its answer names the history that is missing.
+        if (!await TryGrantAsync(kubectl, node, CancellationToken.None))
+            return await run();
+        using var stop = new CancellationTokenSource();
+        var renewing = RenewGrantAsync(kubectl, node, stop.Token);
+        try
+        {
+            return await run();
+        }
+        finally
+        {
+            await stop.CancelAsync();
+            await renewing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private static async Task<bool> TryGrantAsync(Kubectl kubectl, string node, CancellationToken cancellationToken)
+    {
+        var patch = ReadGrant.Patch(node, DateTimeOffset.UtcNow);
+        string[] arguments = ["patch", "configmap", "-n", AgentPods.Namespace, ReadGrant.ConfigMap, "--type=merge", $"--patch={patch}"];
+        return (await kubectl.TryRunAsync(arguments, cancellationToken)).ExitCode == 0;
+    }
+
+    private static async Task RenewGrantAsync(Kubectl kubectl, string node, CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            await Task.Delay(ReadGrant.RenewalInterval, cancellationToken);
+            await TryGrantAsync(kubectl, node, cancellationToken);
+        }
+    }
+
     private static PosixSignalRegistration CancelOn(PosixSignal signal, CancellationTokenSource source) => PosixSignalRegistration.Create(signal, context =>
     {
         // A second signal ends the process at once.

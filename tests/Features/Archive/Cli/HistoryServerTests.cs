@@ -124,7 +124,7 @@ public sealed class HistoryServerTests : IAsyncLifetime
             Request = { Method = "GET", Path = ArchiveRoutes.Segment, QueryString = QueryString.Create("key", key) }, Response = { Body = body },
         };
 
-        await _server.Get<ArchiveApi>().HandleAsync(context, hidesErrors: true);
+        await _server.Get<ArchiveApi>().HandleAsync(context, HistoryServer.ArchiveCaller.Team);
 
         Assert.EndsWith(expected, JsonSerializer.Deserialize(body.ToArray(), AdminJson.Default.AdminError)!.Error, StringComparison.Ordinal);
     }

@@ -80,7 +80,9 @@ internal sealed class RunningServer : TimeProvider, ILoggerProvider, IAsyncDispo
         where T : notnull => _application.Services.GetRequiredService<T>();
 
     /// <param name="tls">The client's folder; null for the agents'.</param>
-    public ServerConnection Connect(string? tls = null) => new(new ArchiveOptions(new Uri(Url), null, tls ?? Certificates.Agent, default), null, this);
+    /// <param name="node">The node that the client claims to run on.</param>
+    public ServerConnection Connect(string? tls = null, NodeName? node = null) =>
+        new(new ArchiveOptions(new Uri(Url), null, tls ?? Certificates.Agent, default), null, this) { Node = node };
 
     /// <summary>Sends a request on a new connection.</summary>
     public async Task<byte[]> SendAsync(string path, byte[]? body = null, string? tls = null)
