@@ -62,22 +62,58 @@ public sealed class OvsRestartTests(OvsLab lab) : IClassFixture<OvsLab>
     [InlineData(true)]
     [InlineData(false)]
     [Trait("Tier", "release")]
+    [Trait("Datapath", "both")]
     public Task After_a_restart_of_ovsdb_server_pods_attach_and_detach(bool killed) => lab.TestAsync(async () =>
     {
         var node = lab.First;
         using var a = await node.AddPodAsync();
+        using var remote = await lab.Second.AddPodAsync();
         if (killed)
             node.Ovs.KillDatabase();
         else
             node.Ovs.StopDatabase();
         await LabWait.UntilAsync(async () => !(await node.Call("STATUS").RunAsync()).Succeeded, "STATUS says so");
+        // The pods have not talked before, so no cached flow helps. The userspace datapath pauses with ovs-vswitchd's main loop.
+        if (node.Ovs.Datapath == LabDatapath.Kernel)
+            a.MustPing(remote.Address);
         node.Ovs.StartDatabase();
         await LabWait.UntilAsync(async () => (await node.Call("STATUS").RunAsync()).Succeeded, "STATUS succeeds again",
             TimeSpan.FromSeconds(30));
         using var b = await node.AddPodAsync();
         b.MustPing(a.Address);
+        a.MustPing(remote.Address);
         (await a.DelAsync()).MustSucceed();
         await Leaks.MustBeExactlyAsync(node, b);
+    });
+
+    [SkippableFact]
+    [Trait("Tier", "release")]
+    [Trait("Datapath", "both")]
+    public Task A_node_whose_ovs_vswitchd_gets_no_upcalls_is_not_ready() => lab.TestAsync(async () =>
+    {
+        var node = lab.First;
+        var isAffected = node.Ovs.Datapath == LabDatapath.Kernel && node.Ovs.Appctl("version").Contains(" 3.1.0", StringComparison.Ordinal);
+        Skip.IfNot(isAffected, "only the kernel datapath of Open vSwitch 3.1.0 has this fault");
+        using var a = await node.AddPodAsync();
+        using var b = await node.AddPodAsync();
+        // A test can't have a boot. With this flag, which the agent leaves to whoever has set it, ovs-vswitchd opens no socket for upcalls either.
+        node.Ovs.Vsctl("set", "Open_vSwitch", ".", "other_config:flow-restore-wait=true");
+        try
+        {
+            node.Ovs.KillVswitchd();
+            node.Namespace.Run("ovs-dpctl", "del-flows");
+            node.Ovs.StartVswitchd();
+            await LabWait.UntilAsync(
+                async () => (await FabricTool.RunAsync(node, "status")).Stdout.Contains("gets no packets from the kernel", StringComparison.Ordinal),
+                "the status names the fault", TimeSpan.FromSeconds(60));
+            Assert.False((await node.Call("STATUS").RunAsync()).Succeeded);
+        }
+        finally
+        {
+            node.Ovs.Vsctl("remove", "Open_vSwitch", ".", "other_config", "flow-restore-wait");
+        }
+        await LabWait.UntilAsync(async () => (await node.Call("STATUS").RunAsync()).Succeeded, "STATUS succeeds again", TimeSpan.FromSeconds(60));
+        a.MustPing(b.Address);
     });
 
     [SkippableFact]

@@ -23,11 +23,15 @@ public sealed class OvsSwitch(string database, string runDirectory, TimeProvider
     private readonly SwitchDatabase _database = new(database, time);
     private readonly CancellationTokenSource _closing = new();
     private readonly DatapathFlowPurge _purge = new(runDirectory, time);
+    private readonly UpcallCheck _upcalls = new(runDirectory, time);
     private readonly HashSet<string> _loggedWarnings = [];
     private OpenFlowConnection? _openFlow;
     private Task _settingRestoreWait = Task.CompletedTask;
     private string? _datapathLimits;
-    private bool _needsPurge;
+    private bool _needsPurge, _needsUpcallCheck;
+
+    /// <summary>The session whose ovs-vswitchd has failed the <see cref="UpcallCheck"/>.</summary>
+    private OpenFlowConnection? _withoutUpcalls;
 
     /// <summary>ADDRESS:PORT of each collector that gets samples of the bridge's packets.</summary>
     public ImmutableArray<string> SFlowTargets { get; init; } = [];
@@ -84,6 +88,9 @@ public sealed class OvsSwitch(string database, string runDirectory, TimeProvider
             await SetRestoreWaitAsync();
             await _database.SetUpAsync(new BridgeSetup(bridge, SFlowTargets), TakeOver, linked.Token);
             await OpenBridgeAsync(bridge, linked.Token);
+            // Sending and journalling all flows again at each retry would not help.
+            if (_withoutUpcalls == _openFlow)
+                await CheckUpcallsAsync(linked.Token);
         }
         catch (OvsdbException e)
         {
@@ -106,7 +113,21 @@ public sealed class OvsSwitch(string database, string runDirectory, TimeProvider
         return _database.SetUpAsync(new BridgeSetup(bridge, SFlowTargets), TakeOver, cancellationToken);
     }
 
-    public Task CompleteFlowRestoreAsync(CancellationToken cancellationToken) => _database.RunAsync("clear flow-restore-wait", async db =>
+    public async Task CompleteFlowRestoreAsync(CancellationToken cancellationToken)
+    {
+        await EndRestoreWaitAsync(cancellationToken);
+        if (_needsUpcallCheck)
+            await CheckUpcallsAsync(cancellationToken);
+    }
+
+    private async Task CheckUpcallsAsync(CancellationToken cancellationToken)
+    {
+        _withoutUpcalls = _openFlow;
+        await _upcalls.RunAsync(_database.Bridge!.Bridge, cancellationToken);
+        _withoutUpcalls = null;
+    }
+
+    private Task EndRestoreWaitAsync(CancellationToken cancellationToken) => _database.RunAsync("clear flow-restore-wait", async db =>
     {
         await _settingRestoreWait;
         if (await FlowRestoreWait.ClearAsync(db, cancellationToken) is not { } config)
@@ -295,6 +316,7 @@ public sealed class OvsSwitch(string database, string runDirectory, TimeProvider
         _datapathLimits = DatapathCheck.Run(features, bridge.Bridge);
         if (_datapathLimits is not null && _loggedWarnings.Add("features"))
             log.LogWarning("some features will not work on bridge {Bridge}: {Reason}", bridge.Bridge, _datapathLimits);
+        _needsUpcallCheck = UpcallCheck.IsNeeded(bridge.DatapathType, features.Version);
         _needsPurge = DatapathFlowPurge.IsNeeded(bridge.DatapathType, features.Version);
         SchedulePurge();
     }
