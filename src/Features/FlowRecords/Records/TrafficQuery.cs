@@ -16,7 +16,10 @@ public sealed record TrafficQuery(DateTimeOffset Since, DateTimeOffset? Until, T
     public int Limit { get; init; } = DefaultLimit;
 
     /// <summary>A further condition, for a reader in the same process. The limit counts only the flows that meet it.</summary>
-    public Predicate<TrafficRecord>? Where { get; init; }
+    public Predicate<TrafficFlow>? Where { get; init; }
+
+    /// <summary>The same for a flow's sums. It is checked first, and saves decoding the flow.</summary>
+    public Func<TrafficCounts, TrafficOutcomes, bool>? WhereSums { get; init; }
 
     /// <summary>Whether to fill in <see cref="TrafficResult.Denials"/>.</summary>
     public bool IncludeDenials { get; init; }

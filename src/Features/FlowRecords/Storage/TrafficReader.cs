@@ -22,10 +22,12 @@ public static class TrafficReader
         var (since, until) = (Math.Max(0, query.Since.ToUnixTimeMilliseconds()), (query.Until ?? DateTimeOffset.MaxValue).ToUnixTimeMilliseconds());
         var sums = query.Limit == 0 ? [] : Sum(connection, since, until, cancellationToken);
         using var flow = connection.PrepareOnce("SELECT json FROM flow WHERE id = ?1");
-        var (records, omitted) = (ImmutableArray.CreateBuilder<TrafficRecord>(), sums.Count);
+        var wanted = sums.Where(s => query.WhereSums?.Invoke(s.Value.Counts, s.Value.Outcomes) != false);
+        var (records, omitted) = (ImmutableArray.CreateBuilder<TrafficRecord>(), wanted.Count());
         var name = Encoding.UTF8.GetBytes(query.Filter.Pod?.Split('/')[^1] ?? query.Filter.Namespace ?? "");
         // Flows that were not allowed have odd ids, and come first.
-        foreach (var (id, sum) in sums.OrderByDescending(s => (s.Key & 1, s.Value.Outcomes.Failed > 0, s.Value.Counts.TotalBytes, s.Value.Counts.Connections)))
+        var ordered = wanted.OrderByDescending(s => (s.Key & 1, s.Value.Outcomes.Failed > 0, s.Value.Counts.TotalBytes, s.Value.Counts.Connections));
+        foreach (var (id, sum) in ordered)
         {
             cancellationToken.ThrowIfCancellationRequested();
             if (records.Count == query.Limit)
@@ -33,8 +35,8 @@ public static class TrafficReader
             omitted--;
             if (flow.Bind(1, id).Step() && MayInvolve(flow.Utf8(0), name)
                 && Decode(flow.Utf8(0), StoredTrafficJson.Default.TrafficFlow, path) is var found && query.Filter.MayMatch(found)
-                && sum.ToRecord(node, found) is var record && query.Where?.Invoke(record) != false)
-                records.Add(record);
+                && query.Where?.Invoke(found) != false)
+                records.Add(sum.ToRecord(node, found));
             flow.Reset();
         }
         var (losses, denials) = TrafficNotes.Read(connection, node, since, until);

@@ -15,7 +15,11 @@ public static class RequestReader
     public static NodeRequests Read(
         string path, NodeName node, RequestQuery query, DateTimeOffset now, Func<TrafficFlow, bool> isOpen, DnsIndex? dns, CancellationToken cancellationToken)
     {
-        var wanted = new TrafficQuery(query.Since, null, TrafficFilter.All) { Limit = TrafficQuery.MaxLimit, Where = record => IsWanted(record, query) };
+        var wanted = new TrafficQuery(query.Since, null, TrafficFilter.All)
+        {
+            Limit = TrafficQuery.MaxLimit, Where = flow => IsWanted(flow, query),
+            WhereSums = (counts, outcomes) => !(query.IsByWorkload && NeverSucceeded(counts, outcomes)),
+        };
         var traffic = TrafficReader.Read(path, node, wanted, cancellationToken);
         var (pods, start) = TrafficReader.ReadPods(path, query.Since);
         return Reduce(traffic, pods, start ?? now, query, isOpen, dns);
@@ -26,7 +30,7 @@ public static class RequestReader
     public static NodeRequests Reduce(
         TrafficResult traffic, IReadOnlyCollection<RecordedPod> stored, DateTimeOffset start, RequestQuery query, Func<TrafficFlow, bool> isOpen, DnsIndex? dns)
     {
-        var records = traffic.Records.Where(record => IsWanted(record, query)).ToImmutableArray();
+        var records = traffic.Records.Where(record => IsWanted(record.Flow, query) && !(query.IsByWorkload && NeverSucceeded(record))).ToImmutableArray();
         var requests = records.GroupBy(record => WithoutDetails(record.Flow), (flow, same) => RequestOf(flow, [.. same], isOpen, dns));
         if (query.IsByWorkload)
             requests = requests.GroupBy(WorkloadKeyOf, (_, same) => Merge([.. same]));
@@ -42,19 +46,18 @@ public static class RequestReader
         && !(pod.StartsWith($"{workload}-", StringComparison.Ordinal) && pod.Length - workload.Length <= "-9999".Length
             && !pod.AsSpan(workload.Length + 1).ContainsAnyExceptInRange('0', '9'));
 
-    private static bool IsWanted(TrafficRecord record, RequestQuery query)
+    private static bool IsWanted(TrafficFlow flow, RequestQuery query)
     {
-        if (query.IsByWorkload && NeverSucceeded(record))
-            return false;
-        var flow = record.Flow;
         var hasPod = flow.Source.Kind == TrafficEndKind.Pod || flow.Target.Kind == TrafficEndKind.Pod || flow.Network is not null;
         // No change keeps a node from its own pods, which the kubelet probes, or a pod from itself.
         var isUnaffected = flow.Service is null && (!hasPod || flow.IsPolicyExempt && flow.Target.Kind == TrafficEndKind.Pod);
         return flow is { Verdict: not TrafficVerdict.Denied, Lookup: null } && !isUnaffected && query.Includes(flow);
     }
 
-    internal static bool NeverSucceeded(TrafficRecord record) =>
-        record.Outcomes is { Established: null, FailedToConnect: > 0 } && record.Outcomes.FailedToConnect >= record.Counts.Connections;
+    internal static bool NeverSucceeded(TrafficRecord record) => NeverSucceeded(record.Counts, record.Outcomes);
+
+    private static bool NeverSucceeded(TrafficCounts counts, TrafficOutcomes outcomes) =>
+        outcomes is { Established: null, FailedToConnect: > 0 } && outcomes.FailedToConnect >= counts.Connections;
 
     private static TrafficFlow WithoutDetails(TrafficFlow flow) =>
         flow with { Egress = null, Ingress = null, Target = flow.Target with { Domain = null, OtherDomains = null, Aliases = null } };

@@ -91,6 +91,15 @@ public sealed class TrafficFileTests : IDisposable
     }
 
     [Fact]
+    public void Flows_whose_sums_are_not_wanted_do_not_count_for_the_limit()
+    {
+        Write([.. Enumerable.Range(1, 5).Select(n => Record(Direct with { Port = (ushort)n }, n))]);
+        var query = new TrafficQuery(Noon, null, TrafficFilter.All) { Limit = 1, WhereSums = (counts, _) => counts.Connections == 2 };
+        var answer = TrafficReader.Read(File, A, query, default);
+        Assert.Equal((2, 0), ((int)Assert.Single(answer.Records).Flow.Port, answer.Omitted));
+    }
+
+    [Fact]
     public void The_limit_keeps_denied_flows_and_the_largest()
     {
         Write([.. Enumerable.Range(1, 5).Select(n => Record(Direct with { Port = (ushort)n }, n)), Record(Direct with { Ingress = Denial })]);
