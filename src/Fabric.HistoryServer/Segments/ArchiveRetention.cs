@@ -31,6 +31,7 @@ internal sealed class ArchiveRetention(IObjectStore store, SegmentCatalog catalo
     /// <summary>For each node that has exceeded its quota, the end of its last deleted hour.</summary>
     private readonly ConcurrentDictionary<NodeName, DateTimeOffset> _trimmedBefore = [];
 
+    private readonly RetentionClock _clock = new(time);
     private long _deletedBeforeTicks;
 
     /// <summary>Why uploads are refused; null while the archive is within its limits.</summary>
@@ -41,7 +42,7 @@ internal sealed class ArchiveRetention(IObjectStore store, SegmentCatalog catalo
     public DateTimeOffset? Oldest => _usage.Oldest;
 
     public DateTimeOffset Cutoff =>
-        new(Math.Max(SegmentId.HourOf(time.GetUtcNow() - limits.Age).UtcTicks, Volatile.Read(ref _deletedBeforeTicks)), TimeSpan.Zero);
+        new(Math.Max(SegmentId.HourOf(_clock.Read().Earliest - limits.Age).UtcTicks, Volatile.Read(ref _deletedBeforeTicks)), TimeSpan.Zero);
 
     /// <summary>A node's part of the archive: about twice an equal share, so that ordinary differences between nodes cost none of them history.</summary>
     private double Quota => Math.Max(MinQuota, 2.0 / (Math.Max(1, _usage.NodeCount) + 1));

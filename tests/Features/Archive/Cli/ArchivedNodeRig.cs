@@ -74,6 +74,10 @@ internal sealed class ArchivedNodeRig : TimeProvider, IAsyncDisposable
             JsonSerializer.Serialize(await route.ReadAsync(journal, new EvidenceQuery(since, until), default), route.Json);
     }
 
+    public override long TimestampFrequency => TimeSpan.TicksPerSecond;
+
+    public override long GetTimestamp() => Clock.Now.UtcTicks;
+
     public override DateTimeOffset GetUtcNow() => Clock.Now;
 
     public async Task InstallAsync()

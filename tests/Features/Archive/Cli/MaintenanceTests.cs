@@ -44,6 +44,18 @@ public sealed class MaintenanceTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_short_clock_step_deletes_no_history()
+    {
+        await _server.UploadAsync(SegmentAt(LastHour));
+        _server.ClockStep = TimeSpan.FromDays(30);
+        await _server.MaintainAsync();
+        _server.ClockStep = TimeSpan.Zero;
+
+        Assert.Single(await _server.Get<SegmentCatalog>().ListHourAsync(s_node, LastHour, default));
+        await _server.UploadAsync(SegmentAt(LastHour.AddHours(-1)));
+    }
+
+    [Fact]
     public async Task The_size_limit_holds_when_nothing_can_be_deleted_and_one_such_hour_does_not_block_the_others()
     {
         foreach (var hours in (int[])[5, 4, 3])

@@ -108,7 +108,14 @@ internal sealed class RunningServer : TimeProvider, ILoggerProvider, IAsyncDispo
             await maintenance.RunAsync(job, default);
     }
 
-    public override DateTimeOffset GetUtcNow() => Now;
+    /// <summary>A step of the wall clock, which the monotonic clock does not make.</summary>
+    public TimeSpan ClockStep { get; set; }
+
+    public override long TimestampFrequency => TimeSpan.TicksPerSecond;
+
+    public override long GetTimestamp() => Now.UtcTicks;
+
+    public override DateTimeOffset GetUtcNow() => Now + ClockStep;
 
     /// <summary>A timer that never fires. Each periodic job creates one after its first run.</summary>
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
