@@ -28,7 +28,7 @@ public sealed class CauseTests(CauseLab lab) : IClassFixture<CauseLab>
         Assert.Equal($"pod default/{pod.ContainerId}", ofPod.OwnerName);
         Assert.Equal("flow", ofPod.Chain.Links[0].Entity.Kind);
         Assert.StartsWith("attachment requested", ofPod.Chain.Origin!.Text, StringComparison.Ordinal);
-        Assert.Equal(new ObjectRef("Pod", "default", pod.ContainerId, $"uid-{pod.ContainerId}", ""), ofPod.Chain.Origin.Object);
+        Assert.Equal(new ObjectRef("Pod", "default", pod.ContainerId, pod.StaticUid, ""), ofPod.Chain.Origin.Object);
         Assert.Equal(["flow", "tunnel", "mesh", "membership"], ofPeer.Chain.Links.Select(l => l.Entity.Kind));
         Assert.Contains(lab.Second.Lab.Name, ofPeer.Chain.Origin!.Text, StringComparison.Ordinal);
     });

@@ -56,6 +56,43 @@ public sealed class TroubledApiTests(TroubledApiLab lab) : IClassFixture<Trouble
     });
 
     [SkippableFact]
+    public Task Without_the_server_a_restarted_agent_attaches_the_pods_that_it_knew_and_no_others() => lab.TestAsync(async () =>
+    {
+        const string Mac = "02:00:00:00:00:77";
+        var node = lab.First;
+        using var known = await NewPodAsync("known", ("fabric.cni.dev/mac", Mac));
+        await known.AddAsync();
+        var file = Path.Combine(Path.GetDirectoryName(node.JournalPath)!, "pod-annotations.json");
+        await LabWait.UntilAsync(() => File.Exists(file) && File.ReadAllText(file).Contains(Mac, StringComparison.Ordinal), "the pod is stored", Long);
+        (await known.DelAsync()).MustSucceed();
+        lab.Way.SetDown(true);
+        try
+        {
+            await node.CrashAndRestartAsync();
+            using var unknown = await NewPodAsync("unknown");
+
+            await known.AddAsync();
+            var refused = await unknown.Call("ADD").RunAsync();
+
+            Assert.Contains(Mac, known.Added!.Json["interfaces"]!.ToJsonString(), StringComparison.Ordinal);
+            Assert.Equal(11, (int)refused.Json["code"]!);
+            (await known.DelAsync()).MustSucceed();
+        }
+        finally
+        {
+            lab.Way.SetDown(false);
+        }
+        await LabWait.UntilAsync(async () => (await StatusAsync(node)).Conditions.IsEmpty, "nothing is wrong any more", Long);
+
+        async Task<Pod> NewPodAsync(string name, params (string, string)[] annotations)
+        {
+            var pod = node.NewPod();
+            pod.CniArgs = $"K8S_POD_NAMESPACE=default;K8S_POD_NAME={name};K8S_POD_UID={(await lab.PutPodAsync(node, name, annotations)).Metadata.Uid}";
+            return pod;
+        }
+    });
+
+    [SkippableFact]
     public Task With_others_who_write_the_same_objects_and_two_singletons_nothing_is_lost_or_given_twice() => lab.TestAsync(async () =>
     {
         await using var rival = RivalWriter.Start(lab.Api);

@@ -1,3 +1,5 @@
+using System.Security.Cryptography;
+using System.Text;
 using Fabric.Lab;
 
 namespace Fabric.EndToEnd;
@@ -14,8 +16,11 @@ public sealed class Pod(EndToEndNode node, LabNamespace network, string containe
     /// <summary>Further members of its network configuration, as the text of a JSON object.</summary>
     public string Extra { get; init; } = "{}";
 
-    /// <summary>CNI_ARGS, for a pod that the Kubernetes API knows; null: made up.</summary>
+    /// <summary>CNI_ARGS, for a pod that the Kubernetes API knows; null: those of a static pod, which needs no Pod object.</summary>
     public string? CniArgs { get; set; }
+
+    /// <summary>A hash, as the kubelet makes it for a static pod.</summary>
+    public string StaticUid => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(ContainerId)), 0, 16);
 
     /// <summary>What the last successful ADD answered.</summary>
     public CniRun? Added { get; private set; }
@@ -33,7 +38,7 @@ public sealed class Pod(EndToEndNode node, LabNamespace network, string containe
         ContainerId = ContainerId,
         Extra = Extra,
         Netns = Namespace.NetnsPath,
-        Args = CniArgs ?? $"IgnoreUnknown=1;K8S_POD_NAMESPACE=default;K8S_POD_NAME={ContainerId};K8S_POD_UID=uid-{ContainerId}",
+        Args = CniArgs ?? $"IgnoreUnknown=1;K8S_POD_NAMESPACE=default;K8S_POD_NAME={ContainerId};K8S_POD_UID={StaticUid}",
     };
 
     public async Task<Pod> AddAsync()
