@@ -71,12 +71,12 @@ spec:
   validations:
     - message: a Fabric agent may change only the pods of its own node
       expression: variables.node != '' && oldObject.spec.?nodeName.orValue('') == variables.node
-    - message: a Fabric agent may change only the annotations that list a pod's interfaces
+    - message: a Fabric agent may change only the annotations that list a pod's interfaces and its pool
       expression: |-
         [dyn(object).?metadata.orValue({})].all(n, [dyn(oldObject).?metadata.orValue({})].all(o,
         n.all(k, k in ['managedFields', 'resourceVersion', 'annotations'] || k in o && n[k] == o[k]) && o.all(k, k in ['managedFields', 'resourceVersion', 'annotations'] || k in n)))
         && [dyn(object).?metadata.?annotations.orValue({})].all(n, [dyn(oldObject).?metadata.?annotations.orValue({})].all(o,
-        n.all(k, k in ['k8s.v1.cni.cncf.io/network-status', 'k8s.plugin.opnfv.org/ovnInterfaces', 'ovnIfaceList'] || k in o && n[k] == o[k]) && o.all(k, k in ['k8s.v1.cni.cncf.io/network-status', 'k8s.plugin.opnfv.org/ovnInterfaces', 'ovnIfaceList'] || k in n)))
+        n.all(k, k in ['k8s.v1.cni.cncf.io/network-status', 'k8s.plugin.opnfv.org/ovnInterfaces', 'ovnIfaceList', 'fabric.cni.dev/assigned-ip-pool'] || k in o && n[k] == o[k]) && o.all(k, k in ['k8s.v1.cni.cncf.io/network-status', 'k8s.plugin.opnfv.org/ovnInterfaces', 'ovnIfaceList', 'fabric.cni.dev/assigned-ip-pool'] || k in n)))
         && object.?status == oldObject.?status
 ---
 apiVersion: admissionregistration.k8s.io/v1
