@@ -63,7 +63,8 @@ public sealed class TroubledApiTests(TroubledApiLab lab) : IClassFixture<Trouble
         using var known = await NewPodAsync("known", ("fabric.cni.dev/mac", Mac));
         await known.AddAsync();
         var file = Path.Combine(Path.GetDirectoryName(node.JournalPath)!, "pod-annotations.json");
-        await LabWait.UntilAsync(() => File.Exists(file) && File.ReadAllText(file).Contains(Mac, StringComparison.Ordinal), "the pod is stored", Long);
+        await LabWait.UntilAsync(async () => File.Exists(file) && (await File.ReadAllTextAsync(file)).Contains(Mac, StringComparison.Ordinal),
+            "the pod is stored", Long);
         (await known.DelAsync()).MustSucceed();
         lab.Way.SetDown(true);
         try

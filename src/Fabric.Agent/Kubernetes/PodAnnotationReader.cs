@@ -2,7 +2,6 @@ using Fabric.Agent.CniServer;
 using Fabric.Agent.CniSpec;
 using Fabric.Kubernetes;
 using Fabric.Messages;
-using Fabric.Messages.Cni;
 using Microsoft.Extensions.Logging;
 
 namespace Fabric.Agent.Kubernetes;

@@ -5,7 +5,6 @@ using Fabric.Agent.CniServer;
 using Fabric.Agent.CniSpec;
 using Fabric.Datapath.Reconcile;
 using Fabric.Messages;
-using Fabric.Messages.Cni;
 using Microsoft.Extensions.Logging;
 
 namespace Fabric.Egress.Agent;

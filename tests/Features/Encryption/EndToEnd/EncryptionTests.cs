@@ -4,7 +4,6 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Fabric.Encryption;
 using Fabric.Lab;
-using Fabric.Messages;
 using Fabric.Routing;
 using static Fabric.EndToEnd.EncryptedNodes;
 using static Fabric.EndToEnd.RackLab;

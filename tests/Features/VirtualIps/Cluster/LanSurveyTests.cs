@@ -1,10 +1,8 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
-using Fabric.Contracts;
 using Fabric.Kubernetes;
 using Fabric.Lab;
 using Fabric.Messages;
-using Fabric.VirtualIps;
 using Fabric.VirtualIps.Agent;
 
 namespace Fabric.Cluster.Tests;

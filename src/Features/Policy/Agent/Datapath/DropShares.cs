@@ -1,5 +1,4 @@
 using Fabric.Datapath.Pipeline;
-using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 
