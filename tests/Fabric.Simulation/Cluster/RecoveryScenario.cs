@@ -105,6 +105,8 @@ internal sealed class RecoveryScenario
         var subnet = new NetworkSubnet(Cidr.Parse("10.9.0.0/26"), IpAddress.Parse("10.9.0.1"), [], 29);
         _ = machine.Agent.Process.Run(async () => _run.Check(await operations.AddCidrAsync(AddedRange, default) is OperationOutcome.Done
             && await operations.CreateNetworkAsync(Blue, null, [subnet], isRouted: false, default) is OperationOutcome.Done, "the commands succeed"));
+        // Only an object can admit pods to the network.
+        _kubernetes.Put(Blue, subnet);
         AttachToBlue(machine);
         Await(SettleTimeout, () => _kubernetes.WhyNotServed() ?? WhyNotAnnounced());
     }

@@ -104,7 +104,7 @@ internal sealed partial class SimulatedKubernetes
 
     public void Put(NetworkName network, NetworkSubnet subnet) => _state.LoadText($$$"""
         {"apiVersion": "fabric.cni.dev/v1alpha1", "kind": "Network", "metadata": {"name": "{{{network}}}"},
-         "spec": {"subnets": [{"cidr": "{{{subnet.Cidr}}}", "gateway": "{{{subnet.Gateway}}}",
+         "spec": {"namespaceSelector": {}, "subnets": [{"cidr": "{{{subnet.Cidr}}}", "gateway": "{{{subnet.Gateway}}}",
                    "excluded": [{{{string.Join(", ", subnet.Excluded.Select(e => $"\"{e}\""))}}}],
                    "blockPrefixLength": {{{subnet.BlockPrefixLength}}}}]}}
         """);

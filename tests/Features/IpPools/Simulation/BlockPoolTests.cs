@@ -299,7 +299,8 @@ public sealed class BlockPoolTests
     {
         var world = new PoolWorld(run, shape => shape with { FinalizeAfter = TimeSpan.Zero, RemovalAfter = null });
         var blue = new NetworkName("blue");
-        world.Finish(() => world.Operator.CreateAsync(blue, new NetworkSubnet(Cidr.Parse("10.9.0.0/27"), IpAddress.Parse("10.9.0.1"), [], 30)));
+        world.Kubernetes.Put(blue, new NetworkSubnet(Cidr.Parse("10.9.0.0/27"), IpAddress.Parse("10.9.0.1"), [], 30));
+        world.Pass(5);
         var pods = Enumerable.Range(0, 9).Select(i => world.Schedule($"blue{i}", i / 8, "blue")).ToArray();
         foreach (var pod in pods)
         {

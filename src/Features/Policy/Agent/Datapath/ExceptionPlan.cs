@@ -43,7 +43,8 @@ internal sealed class ExceptionPlan(SharedFlows flows, bool isUserspace)
             var key = new FlowKey(table, PolicyPriority.Rules.MarkExceptions, match);
             yield return new PolicyFlowPart(PolicyOwner.Of(new Cidr(address, address.Width)), key, 0,
             [
-                FlowAction.Load(PolicyLayout.ExceptionMarks, 0), .. direction.Order().SelectMany(LookUp), FlowAction.Load(isDone, 1), FlowAction.Resubmit(table),
+                FlowAction.Load(PolicyLayout.ExceptionMarks, 0), .. direction.Order().SelectMany(LookUp),
+                FlowAction.Load(isDone, 1), FlowAction.Resubmit(table),
             ]);
         }
 

@@ -163,7 +163,7 @@ public sealed class OvsCniHandoverTests(UserBridgeLab lab)
         lab.First.Namespace.Ip("link", "set", host, "up");
         pod.Namespace.Ip("link", "set", "net1", "up");
         lab.First.Ovs.Vsctl("add-port", "br1", host, "tag=100", "vlan_mode=access", "--", "set", "Port", host,
-            $"external_ids:contNetns={pod.Namespace.NetnsPath}", "external_ids:contIface=net1", $"external_ids:contPodUid=uid-{pod.Pod.ContainerId}",
+            $"external_ids:contNetns={pod.Namespace.NetnsPath}", "external_ids:contIface=net1", $"external_ids:contPodUid={pod.Pod.StaticUid}",
             "external_ids:owner=ovs-cni.network.kubevirt.io");
     }
 }

@@ -25,7 +25,7 @@ public sealed class OvsCniTests(UserBridgeLab lab)
         Assert.Equal(("access", "100"), (lab.PortOf(host, "vlan_mode"), lab.PortOf(host, "tag")));
         var ids = lab.PortOf(host, "external_ids");
         Assert.Contains($"contNetns={pod.Namespace.NetnsPath}", ids, StringComparison.Ordinal);
-        Assert.Contains($"contPodUid=uid-{pod.Pod.ContainerId}", ids, StringComparison.Ordinal);
+        Assert.Contains($"contPodUid={pod.Pod.StaticUid}", ids, StringComparison.Ordinal);
         Assert.Contains("contIface=net1", ids, StringComparison.Ordinal);
         Assert.Contains("owner=ovs-cni.network.kubevirt.io", ids, StringComparison.Ordinal);
         (await pod.CheckAsync()).MustSucceed();
