@@ -12,6 +12,9 @@ public sealed class JournalHealth
     /// <summary>The first damage found in the journal's file; null if none was found.</summary>
     public JournalException? Damage { get; private set; }
 
+    /// <summary>Whether the journal may lack pods that are running, because the agent has not imported them yet.</summary>
+    public bool MayLackPods { get; set; }
+
     /// <summary>Raised at the first failed write after a successful one.</summary>
     public event Action<string>? Failed;
 

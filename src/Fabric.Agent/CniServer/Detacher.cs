@@ -18,6 +18,8 @@ public sealed class Detacher(IEntityHost host, Reconciler reconciler, Unjournall
     {
         var attachment = request.Attachment!.Value;
         pending.MarkDetached(attachment);
+        if (await unjournalled.AwaitsImportAsync(attachment, cancellationToken))
+            return CniErrors.TryAgainLater($"{attachment} is not detached yet: the lost journal is being rebuilt", request.Correlation);
         var reason = request.DeferredAt is { } at
             ? string.Create(CultureInfo.InvariantCulture, $"CNI DEL at {at.UtcDateTime:yyyy-MM-dd'T'HH:mm:ss'Z'}, deferred because no agent answered")
             : "CNI DEL";

@@ -32,6 +32,21 @@ public sealed class UnjournalledDetacher(
     /// <summary>Whether the attachment was detached but that is not journalled yet.</summary>
     public bool IsPending(AttachmentId attachment) => _pending.ContainsKey(attachment);
 
+    /// <summary>Whether the attachment has its interface, and the rebuild of a lost journal has yet to import it.</summary>
+    public async Task<bool> AwaitsImportAsync(AttachmentId attachment, CancellationToken cancellationToken)
+    {
+        if (!journal.MayLackPods || projection.State.Ports.ContainsKey(attachment))
+            return false;
+        try
+        {
+            return (await kernel.ListHostLinksAsync(cancellationToken)).Any(link => link.Attachment == attachment);
+        }
+        catch (KernelException)
+        {
+            return true;
+        }
+    }
+
     /// <exception cref="KernelException">The interface could not be removed.</exception>
     /// <exception cref="SwitchException">Open vSwitch failed.</exception>
     /// <exception cref="OperationCanceledException">Open vSwitch did not answer in time.</exception>

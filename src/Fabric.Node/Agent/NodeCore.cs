@@ -24,7 +24,7 @@ namespace Fabric.Node.Agent;
 internal sealed class NodeCore(
     NodeParameters node, NodeProjection projection, NodeReconcilers reconcilers, JournalMaintenance journal, JournalRebuilder rebuilder,
     Recovery recovery, PodCidrReconciler podCidrs, AgentReadiness readiness, IEnumerable<IAgentPart> parts, TimeProvider time, ILogger<NodeCore> log,
-    BootConfirmed? isBootConfirmed = null)
+    JournalHealth health, BootConfirmed? isBootConfirmed = null)
 {
     private static readonly TimeSpan OrphanCheckInterval = TimeSpan.FromSeconds(30);
 
@@ -52,6 +52,7 @@ internal sealed class NodeCore(
     /// <summary>Lets each agent component load its state. Call it before <see cref="RunAsync"/>.</summary>
     public async Task LoadAsync(CancellationToken cancellationToken)
     {
+        health.MayLackPods = true;
         foreach (var part in parts)
             await part.LoadAsync(cancellationToken);
     }
@@ -106,6 +107,7 @@ internal sealed class NodeCore(
         if (replaced is not null)
             journal.Record(replaced);
         var hasImported = await rebuilder.RunAsync(stopping.Token) > 0;
+        health.MayLackPods = false;
         if (hasImported)
             ClusterChangeGuard.ThrowIfRenamed(node, projection.State);
         readiness.NeedsCidrConfirmation = (hasRunBefore || hasImported) && !(isBootConfirmed?.Invoke() ?? !newBoot);

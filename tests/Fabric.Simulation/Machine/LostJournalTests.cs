@@ -16,6 +16,31 @@ public sealed class LostJournalTests
     public void Pods_keep_their_ports_if_the_disk_fills_at_any_step_of_the_rebuild() =>
         Interrupt(nameof(Pods_keep_their_ports_if_the_disk_fills_at_any_step_of_the_rebuild), machine => machine.DiskIsDown = true);
 
+    [Fact]
+    public void A_DEL_does_not_succeed_before_its_pod_is_imported() =>
+        Seeds.Run($"{nameof(LostJournalTests)}.{nameof(A_DEL_does_not_succeed_before_its_pod_is_imported)}", 3, run =>
+        {
+            var machine = new TestNode(run).Machine;
+            var runtime = new Runtime(run, machine);
+            run.Check(Finish(() => runtime.AddAsync(s_pods[0])), "the pod is attached");
+            (machine.DiskStaysReadable, machine.DiskIsDown) = (true, true);
+            machine.LoseJournal();
+            run.Loop.RunFor(TimeSpan.FromSeconds(10));
+
+            run.Check(!Finish(() => runtime.DelAsync(s_pods[0])), "the DEL is refused");
+            machine.DiskIsDown = false;
+            run.Loop.RunFor(TimeSpan.FromSeconds(10));
+            run.Check(Finish(() => runtime.DelAsync(s_pods[0])), "the repeated DEL succeeds");
+
+            bool Finish(Func<Task<bool>> call)
+            {
+                bool? result = null;
+                _ = run.Loop.Run(async () => result = await call());
+                run.Check(run.Loop.RunUntil(() => result is not null, TimeSpan.FromMinutes(1)), "the call is answered");
+                return result!.Value;
+            }
+        });
+
     private static void Interrupt(string test, Action<SimulatedMachine> fault) => Seeds.Run($"{nameof(LostJournalTests)}.{test}", 3, run =>
     {
         var node = new TestNode(run);

@@ -190,7 +190,9 @@ internal sealed class FailClosedScenario
             if (!await runtime.AddAsync(pod.Attachment))
                 return false;
             var addresses = runtime.PodOf(pod.Attachment).Addresses;
-            pod.Endpoints = [.. ClusterAudit.PodsOf(runtime.Machine).Where(end => addresses.Contains($"{end.Address}"))];
+            var port = runtime.Machine.Ledger.Ports[pod.Attachment];
+            var mac = runtime.Machine.Kernel.Links[port.HostInterface].Seen.Mac;
+            pod.Endpoints = [.. addresses.Select(address => new PacketWalk.Endpoint(runtime.Machine, port.OfPort!.Value, mac, IpAddress.Parse(address)))];
             _kubernetes.ReportRunning(pod.Name, addresses);
             return true;
         });
