@@ -192,7 +192,7 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
         UpdateNodes();
         _overBudget.Update(_journal.State);
         // The first sync also waits for the labels of all local pods: without them, it would look as if no policy selected a pod.
-        if (!_admission.HasSynced && _objects.HaveSynced(_journal.State) && _knownPods.All is not null && !_localPods.PodsWithoutLabels.Any())
+        if (!_admission.HasSynced && _objects.HaveSynced(_journal.State) && AreLocalPodsKnown)
         {
             _admission.MarkSynced();
             _policies.UnfollowJournalledSets();
@@ -202,11 +202,13 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
         return await (_admission.HasSynced ? _writer.WriteAsync() : _writer.WriteBeforeSyncAsync(ChangeBeforeSync));
     }
 
+    private bool AreLocalPodsKnown => _knownPods.All is not null && !_localPods.PodsWithoutLabels.Any();
+
     private PoliciesChanged ChangeBeforeSync(PolicyState state)
     {
         var change = _admission.ClosedPodsChange(state);
-        // Members that this agent computes itself depend on the namespaces' labels.
-        var arePeersReliable = _objects.HaveNamespacesSynced || !_peers.IsWatching;
+        // Members depend on the labels of this node's pods, and on those of the namespaces if this agent computes them itself.
+        var arePeersReliable = AreLocalPodsKnown && (_objects.HaveNamespacesSynced || !_peers.IsWatching);
         if (_objects.Fault is null || !arePeersReliable)
             return change;
         var reason = change.IsEmpty ? "the peers of the last known policies changed" : change.Reason;

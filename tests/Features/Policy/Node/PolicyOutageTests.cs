@@ -107,6 +107,28 @@ public sealed class PolicyOutageTests
     });
 
     [Fact]
+    public void A_local_pod_stays_in_the_last_known_sets_until_the_nodes_pods_are_read() => PolicyNode.Run(async node =>
+    {
+        node.PutPolicy("db", Web);
+        node.PutPod("db-0", "app: db");
+        node.PutPod("web-0", "app: web");
+        await node.SettleAsync();
+        await node.AddAsync(node.PodRef("web-0"), "10.244.1.5");
+        await node.SettleAsync();
+        Refuse(node, "networkpolicies", ApiFault.Forbidden);
+        var (refusePolicies, podRequests) = (node.Api.Api.Before!, 0);
+        // The first request for pods is that for the node's own.
+        node.Api.Api.Before = (request, token) => request.Kind.Plural == "pods" && ++podRequests == 1
+            ? Task.Delay(Timeout.InfiniteTimeSpan, node.Queues.Time, token)
+            : refusePolicies(request, token);
+
+        await node.RestartAsync();
+        await node.SettleAsync();
+
+        Assert.Single(node.State.Sets.Values.Single());
+    });
+
+    [Fact]
     public void The_sandbox_of_a_deleted_Pod_is_closed_when_another_Pod_takes_its_name() => PolicyNode.Run(async node =>
     {
         node.PutPolicy("db", Web);
