@@ -6,7 +6,7 @@ namespace Fabric.EndToEnd;
 
 /// <summary>Agents with the Kubernetes API as their store. The second has a token in a file, like a pod's service account.</summary>
 /// <remarks>The others have credentials that are never revoked, so that revoking the tokens cuts off one node only.</remarks>
-public sealed class TroubledApiLab() : KubernetesLab(3, isStore: true)
+public sealed class TroubledApiLab() : KubernetesLab(3, isStore: true, ("static-address-namespaces", "default"))
 {
     private const int TokenNodeIndex = 2;
 
