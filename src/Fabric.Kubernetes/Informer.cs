@@ -123,6 +123,9 @@ public sealed class Informer<T, TCached>(IKubernetesApi api, ResourceKind<T> kin
                     hasRetriedList = true;
                     continue;
                 }
+                // An API server that starts refuses requests for a moment. The outage before that must not delay the next attempt.
+                if (e.Fault == ApiFault.Forbidden && Fault?.Fault != ApiFault.Forbidden)
+                    _attempts = 1;
                 RecordFault(e);
             }
             if (failure is { IsSuppressed: true })
