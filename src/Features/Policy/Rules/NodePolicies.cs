@@ -103,7 +103,7 @@ public sealed class NodePolicies
         _outdatedPods.Add(entry);
     }
 
-    /// <summary>Blocks a pod's traffic on some networks whatever its labels, because some policies can't be read. No network ends that.</summary>
+    /// <summary>Blocks a pod's traffic on some networks whatever its labels, because some policies can't be read. An empty list ends the hold.</summary>
     public void HoldPod(string ns, string name, ImmutableArray<NetworkName?> networks)
     {
         if (networks.IsEmpty)
