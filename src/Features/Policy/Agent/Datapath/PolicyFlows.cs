@@ -186,7 +186,7 @@ internal static class PolicyFlows
 
     /// <summary>
     /// The userspace datapath matches each fragment separately, and only the first has ports. The later ones may pass any rule that allows or passes a UDP
-    /// port or an ICMP type. If the first is dropped, they never leave conntrack, which commits a new connection only with its whole datagram.
+    /// port or an ICMP type. If the first is dropped, <see cref="FragmentFlows"/> stop them.
     /// </summary>
     private static bool AllowsLaterFragments(PolicyRule rule, PortRange? ports) =>
         rule.Action != PolicyAction.Deny && ports is { Protocol: PortRange.Udp or PortRange.Icmp or PortRange.Icmpv6, IsAll: false };

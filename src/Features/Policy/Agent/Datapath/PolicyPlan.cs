@@ -12,7 +12,8 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
     private readonly SharedFlows _flows = new(copies);
     private readonly Dictionary<uint, PlannedRule> _rules = [];
     private readonly Dictionary<AttachmentId, PlannedPod> _pods = [];
-    private readonly PolicyFlowPart[] _nodeParts = [.. PolicyFlows.ForNode(bridge), .. MidStreamFlows.ForNode()];
+    private readonly PolicyFlowPart[] _nodeParts =
+        [.. PolicyFlows.ForNode(bridge), .. MidStreamFlows.ForNode(), .. DatapathTypes.IsKernel(bridge.DatapathType) ? [] : FragmentFlows.ForNode()];
     private readonly bool _isUserspace = !DatapathTypes.IsKernel(bridge.DatapathType);
     private readonly NodeMarks _nodeMarks = new(bridge.ClusterCidrs);
     private readonly RuleRounds _rounds = new();

@@ -60,6 +60,17 @@ internal static class PolicyPriority
         public const ushort Receiver = 100;
     }
 
+    public static class Commit
+    {
+        /// <summary>Below all flows that commit.</summary>
+        public const ushort Fragment = 50;
+    }
+
+    public static class Output
+    {
+        public const ushort InvalidFragment = 400;
+    }
+
     internal static Reservations PolicyPriorities(this Reservations reservations) => reservations
         .Priorities(PipelineTable.ConntrackState, ConntrackState.MidStream)
         .Priorities(PipelineTable.MidStream, MidStream.FromServer, MidStream.ToServer, MidStream.ToClient)
@@ -70,5 +81,7 @@ internal static class PolicyPriority
         .PriorityRange(PipelineTable.IngressPolicy, Rules.NextRound, Rules.MarkNode)
         .Priorities(PolicyLayout.DropShareTable, DropShare.Sender, DropShare.Receiver)
         .PriorityRange(PolicyLayout.ExceptionTable, PolicyException.Shortest, PolicyException.Longest)
-        .PriorityRange(PipelineTable.IngressDefault, Rules.NextRound, Rules.OwnNode);
+        .PriorityRange(PipelineTable.IngressDefault, Rules.NextRound, Rules.OwnNode)
+        .Priorities(PipelineTable.Commit, Commit.Fragment)
+        .Priorities(PipelineTable.Output, Output.InvalidFragment);
 }

@@ -39,7 +39,7 @@ internal sealed class SharedFlows(DropCopies copies)
             if (!_byOwner.TryGetValue(part.Owner, out var flows))
                 _byOwner[part.Owner] = flows = [];
             if (!flows.TryGetValue(part.Key, out var flow))
-                flows[part.Key] = flow = new SharedFlow(copies);
+                flows[part.Key] = flow = new SharedFlow(CopiesOf(part.Key));
             if (flow.Add(part))
                 _changed.Add(part.Owner);
         }
@@ -75,6 +75,9 @@ internal sealed class SharedFlows(DropCopies copies)
         }
         _changed.Clear();
     }
+
+    /// <summary>A drop after the policy tables is no verdict on a connection.</summary>
+    private DropCopies CopiesOf(FlowKey flow) => flow.Table < (byte)PipelineTable.Commit ? copies : DropCopies.None;
 
     private static bool IsEgress(FlowKey flow) => flow.Table is >= (byte)PipelineTable.EgressAdmin and <= (byte)PipelineTable.EgressDefault;
 

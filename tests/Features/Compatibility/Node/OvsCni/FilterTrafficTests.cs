@@ -73,10 +73,16 @@ public sealed class FilterTrafficTests
         }
         Assert.Equal(0, denied.Available);
 
+        await lab.ApplyAsync(Isolated(ingress: true, egress: true), [Ingress(1, ["other"], "udp/54")]);
+        var fragments = ReceivedFragments();
+        await client.SendToAsync(new byte[4000], At(address, 53));
         await refused.ConnectAsync(At(address, 54));
         await refused.SendAsync(new byte[1]);
         var error = await Assert.ThrowsAsync<SocketException>(() => refused.ReceiveAsync(buffer).WaitAsync(LabWait.DefaultDeadline));
         Assert.Equal(SocketError.ConnectionRefused, error.SocketErrorCode);
+        Assert.Equal(fragments, ReceivedFragments());
+
+        string ReceivedFragments() => lab.Pod.Run("nstat", "-asz", "IpReasmReqds", "Ip6ReasmReqds");
     }
 
     [SkippableFact]

@@ -142,7 +142,12 @@ internal static class FilterFlows
     {
         var commit = Ct(commit: true, zone: zone, exec: [SetField(OxmField.CtMark, side.Port, side.Port)]);
         foreach (var v6 in s_families)
-            yield return New(FilterLayout.Output, 200, side.Arriving().Family(v6).Reg(Begins, 1), commit, side.Pass());
+        {
+            var arriving = side.Arriving().Family(v6);
+            yield return New(FilterLayout.Output, 200, arriving.Reg(Begins, 1), commit, side.Pass());
+            // Like the commit, this holds the userspace datapath's fragments until the rules have let all of them pass.
+            yield return New(FilterLayout.Output, 150, arriving.IpFrag(IpFragment.Yes), Ct(zone: zone), side.Pass());
+        }
         yield return New(FilterLayout.Output, 100, side.Arriving(), side.Pass());
     }
 

@@ -82,7 +82,7 @@ internal static class FilterRuleFlows
         var ports = PolicyMatches.SplitIntoMasks(range.First, range.Last).Select(part => protocol.With(ServerPort.Field, part.Value, part.Mask));
         if (range.Protocol != PortRange.Udp)
             return ports;
-        // The userspace datapath matches each fragment separately, and only the first has ports. The receiver can't use the others without it.
+        // The userspace datapath matches each fragment separately, and only the first has ports. The table Output holds the others for it.
         Match[] families = match.Find(OxmField.EthType) is null ? [protocol.Ip(), protocol.Ipv6()] : [protocol];
         return ports.Concat(families.Select(family => family.IpFrag(IpFragment.Later)));
     }
