@@ -32,6 +32,19 @@ public sealed class RecentSetChanges
         : change.Sets.Sum(s => s.Added.Length + s.Removed.Length) > MaxMembers ? null
         : new RecentSetChanges(before, change);
 
+    /// <summary>A superset of the sets that have changed since the state with these sets; null if that state is too old.</summary>
+    public HashSet<string>? SetsChangedSince(ImmutableSortedDictionary<string, ImmutableSortedSet<PolicyPeer>> sets)
+    {
+        var touched = new HashSet<string>(StringComparer.Ordinal);
+        for (var step = this; step is not null; step = step._earlier)
+        {
+            touched.UnionWith(step._change.Sets.Select(change => change.Set).Concat(step._change.RemovedSets));
+            if (ReferenceEquals(step._before, sets))
+                return touched;
+        }
+        return null;
+    }
+
     /// <summary>A superset of the members that were added to or removed from a set since the state with these sets; null if that state is too old.</summary>
     public IReadOnlyCollection<PolicyPeer>? ChangedSince(ImmutableSortedDictionary<string, ImmutableSortedSet<PolicyPeer>> sets, string set)
     {

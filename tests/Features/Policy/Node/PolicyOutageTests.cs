@@ -27,7 +27,10 @@ public sealed class PolicyOutageTests
 
         Assert.Equal(journalled, node.Changes.Count);
         Assert.Contains("changes of policies are in effect, but not in the journal yet: the disk is full", node.Follower.GetStatus().Conditions);
-        var enforced = node.State;
+        var (enforced, stored) = (node.State, node.Unjournalled.Stored.Values.Single());
+        await node.SettleAsync();
+        // The retries of the journal serialize nothing.
+        Assert.Same(stored, node.Unjournalled.Stored.Values.Single());
         node.DiskFault = null;
         await node.SettleAsync();
         Assert.Contains("while the journal could not be written", node.Changes[^1].Reason, StringComparison.Ordinal);

@@ -110,8 +110,9 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
             if (_rules.Remove(id, out var gone))
                 _flows.Remove(PartsOf(gone, _policies.Sets));
         }
-        if (!ReferenceEquals(current.Sets, _policies.Sets))
-            PlanSets(current);
+        var changedSets = SetDifference.ChangedSets(_policies, current);
+        if (changedSets.Count > 0)
+            PlanSets(current, changedSets);
         foreach (var id in changed.Where(current.Rules.ContainsKey))
         {
             var rule = current.Rules[id];
@@ -120,7 +121,7 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
         }
         if (changed.Count > 0 || !ReferenceEquals(before, _roundByRule))
             PlanRounds();
-        if (changed.Count > 0 || !ReferenceEquals(current.Sets, _policies.Sets))
+        if (changed.Count > 0 || changedSets.Any(set => HasOrHadExceptions(current, set)))
             changed.UnionWith(Exceptions.Update(_rules.Values.Select(planned => (planned.Rule, planned.Position)), current));
         return changed;
     }
@@ -158,12 +159,12 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
     }
 
     /// <summary>Applies changes of set membership to the rules that are otherwise unchanged.</summary>
-    private void PlanSets(PolicyState current)
+    private void PlanSets(PolicyState current, HashSet<string> changedSets)
     {
         var changes = new Dictionary<string, (ImmutableArray<PolicyPeer> Added, ImmutableArray<PolicyPeer> Removed)>(StringComparer.Ordinal);
         foreach (var rule in _rules.Values)
         {
-            foreach (var set in (rule.Rule.Peers ?? []).Distinct())
+            foreach (var set in (rule.Rule.Peers ?? []).Where(changedSets.Contains).Distinct())
             {
                 if (!changes.TryGetValue(set, out var change))
                     changes[set] = change = PlainDifference(current, set);
@@ -173,11 +174,13 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
         }
     }
 
-    private (ImmutableArray<PolicyPeer> Added, ImmutableArray<PolicyPeer> Removed) PlainDifference(PolicyState current, string set)
-    {
-        var hasExceptions = _policies.Sets.GetValueOrDefault(set, []).HasExceptions() || current.Sets.GetValueOrDefault(set, []).HasExceptions();
-        return hasExceptions ? ([.. PlainMembers(current.Sets, set)], [.. PlainMembers(_policies.Sets, set)]) : SetDifference.Between(_policies, current, set);
-    }
+    private (ImmutableArray<PolicyPeer> Added, ImmutableArray<PolicyPeer> Removed) PlainDifference(PolicyState current, string set) =>
+        HasOrHadExceptions(current, set)
+            ? ([.. PlainMembers(current.Sets, set)], [.. PlainMembers(_policies.Sets, set)])
+            : SetDifference.Between(_policies, current, set);
+
+    private bool HasOrHadExceptions(PolicyState current, string set) =>
+        _policies.Sets.GetValueOrDefault(set, []).HasExceptions() || current.Sets.GetValueOrDefault(set, []).HasExceptions();
 
     /// <summary>Empty for a set with exceptions, which <see cref="ExceptionPlan"/> plans.</summary>
     private static ImmutableSortedSet<PolicyPeer> PlainMembers(ImmutableSortedDictionary<string, ImmutableSortedSet<PolicyPeer>> sets, string set) =>

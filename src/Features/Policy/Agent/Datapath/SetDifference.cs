@@ -5,6 +5,10 @@ namespace Fabric.Policy.Agent;
 /// <summary>Computes the members that were added to and removed from a peer set.</summary>
 internal static class SetDifference
 {
+    /// <summary>A superset of the sets that differ.</summary>
+    public static HashSet<string> ChangedSets(PolicyState before, PolicyState after) => ReferenceEquals(before.Sets, after.Sets) ? []
+        : after.RecentChanges?.SetsChangedSince(before.Sets) ?? [.. before.Sets.Keys, .. after.Sets.Keys];
+
     public static (ImmutableArray<PolicyPeer> Added, ImmutableArray<PolicyPeer> Removed) Between(PolicyState before, PolicyState after, string set)
     {
         var (old, now) = (before.Sets.GetValueOrDefault(set, []), after.Sets.GetValueOrDefault(set, []));
