@@ -22,7 +22,7 @@ internal sealed class DirectRules(BridgeEvent.BridgeConfigured bridge, int? host
     /// <summary>The ranges that local pods may have addresses from. The bridge drops direct packets to other nodes' parts of them.</summary>
     public static IEnumerable<Cidr> LocalRanges(BridgeEvent.BridgeConfigured bridge) => bridge.PodCidrs.Concat(bridge.RoutedCidrs ?? []);
 
-    // Direct and oversize packets bypass the host's conntrack: the bridge tracks them, and the host must not translate them again and sees only one
+    // Direct packets bypass the host's conntrack: the bridge tracks them, and the host must not translate them again and sees only one
     // direction of their connections. The set @cluster has the cluster CIDRs.
     public void WriteChains(StringBuilder text, NodeRulesetSpec spec)
     {
@@ -33,10 +33,6 @@ internal sealed class DirectRules(BridgeEvent.BridgeConfigured bridge, int? host
                     type filter hook prerouting priority {{BeforeDefragmentation}}; policy accept;
                     iifname {{Gateway}} ether saddr {{RoutingMacs.Direct}} meta mark set 0x{{RoutingLayout.DirectMark:x}} notrack
                     {{string.Join("\n        ", spoofed)}}
-                }
-                chain oversize {
-                    type filter hook prerouting priority raw; policy accept;
-                    iifname {{Gateway}} ether saddr {{RoutingMacs.Oversize}} meta mark set 0x{{RoutingLayout.OversizeMark:x}} notrack
                 }
 
             """);

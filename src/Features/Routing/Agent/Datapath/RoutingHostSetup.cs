@@ -38,7 +38,7 @@ internal sealed record RoutingHostSetup(
     }
 
     public NodeRulesetSpec AddRules(NodeRulesetSpec spec) =>
-        Bridge is null ? spec : spec with { Extensions = [.. spec.Extensions, new DirectRules(Bridge, HostMtuBytes)] };
+        Bridge is null ? spec : spec with { Extensions = [.. spec.Extensions, new DirectRules(Bridge, HostMtuBytes), new OversizeRules(Bridge)] };
 
     public void Apply(HostNetwork host, IHostSetup? previous)
     {

@@ -54,7 +54,6 @@ internal sealed class PeerPlan(
     [
         .. NodePortFlows.For(network, ownerId), .. RelayFlows.For(network, ownerId),
         .. LocalNodeAddresses.Of(bridge).Order().Select(address => NodePortFlows.ForAddress(network, address, null, nodePortCidrs, _cookie)),
-        .. LocalNodeAddresses.Of(bridge).Except(network.Gateway!.Addresses).Order().Select(address => RelayFlows.ForOwnAddress(network, address, _cookie)),
         .. NodePortFlows.ForHostPorts(hostPorts, null, _cookie),
     ];
 

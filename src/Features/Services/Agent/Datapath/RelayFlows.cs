@@ -51,13 +51,6 @@ public static class RelayFlows
         }
     }
 
-    /// <summary>Keeps the replies to this node's own relayed connections from direct routing's size check, where the host would take them for itself.</summary>
-    /// <remarks>The kernel fragments a large tunnel packet, or answers with an ICMP error. That has the MACs swapped, so it counts as relayed.</remarks>
-    public static Flow ForOwnAddress(NetworkParameters network, IpAddress address, Cookie cookie) => Flow(
-        cookie, PipelineTable.Output, ServicePriority.Output.ReplyToOwnNode,
-        Match.Any.InNetwork(network).CtState(CtStates.Rpl | CtStates.Trk).IsRelayedConnection().To(address),
-        FlowAction.SetField(OxmField.EthDst, VirtualMac.RelayMarker.Bits), FlowAction.Output(RegisterLayout.OutPort));
-
     /// <summary>Matches the packets of a connection whose replies go to a peer.</summary>
     internal static Match IsRelayedConnection(this Match match) => match.Reg(ServiceLayout.CtRelayed, 1).Reg(ConntrackLayout.FromGateway, 0);
 

@@ -142,7 +142,6 @@ internal static class ServicePriority
     public static class Output
     {
         public const ushort RemappedReply = 345;
-        public const ushort ReplyToOwnNode = 342;
         public const ushort MasqueradedReply = 330;
         public const ushort FromCluster = 326;
         public const ushort Relay = 325;
@@ -175,6 +174,6 @@ internal static class ServicePriority
             ServiceSource.ToPeer, ServiceSource.ToHost)
         .Priorities(PipelineTable.Forward, Forward.RelayedReply, Forward.Refused)
         .Priorities(PipelineTable.Commit, Commit.External, Commit.Refused, Commit.HostToService, Commit.ToService, Commit.NoLongerToService)
-        .Priorities(PipelineTable.Output, Output.RemappedReply, Output.ReplyToOwnNode, Output.MasqueradedReply,
+        .Priorities(PipelineTable.Output, Output.RemappedReply, Output.MasqueradedReply,
             Output.FromCluster, Output.Relay, Output.ServiceReply);
 }

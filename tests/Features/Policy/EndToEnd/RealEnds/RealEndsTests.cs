@@ -66,13 +66,7 @@ public sealed class RealEndsTests(RealEndsLab lab, ITestOutputHelper output) : I
 
     private static int? Setting(string name) => Environment.GetEnvironmentVariable(name) is [_, ..] text ? int.Parse(text, CultureInfo.InvariantCulture) : null;
 
-    private static IEnumerable<Case> CasesOf(Round round) => Setting("TEST_CASE") is { } index ? [round.Cases[index]]
-        : round.Cases.Where(drawn => LabDatapath.Default.IsKernel || !NeedsFragmentedTunnelPackets(Setup.Of(round.Seed), drawn));
-
-    /// <summary>The userspace datapath has none (docs/reference/datapaths.md).</summary>
-    private static bool NeedsFragmentedTunnelPackets(Setup setup, Case drawn) => setup.RoutingMode != "tunnel"
-        && drawn is { Traffic: Traffic.FragmentedUdp, Route: { Client.Kind: EndKind.Node, IsFromOtherNode: true } route }
-        && route.Client.Node == route.Server.Node;
+    private static IEnumerable<Case> CasesOf(Round round) => Setting("TEST_CASE") is { } index ? [round.Cases[index]] : round.Cases;
 
     private static Task ResolveAsync(Round round) => Task.WhenAll(
         from lookup in round.Lookups
