@@ -145,6 +145,9 @@ public sealed record NodeState(
             .Any(a => !cidrs.Any(c => c.Contains(a)) && !claimed.Contains(a));
     }
 
+    /// <summary>When a port's Pod was created, at the latest. It tells the pods of two namespaces with one name apart, without the API server.</summary>
+    public DateTimeOffset? PodCreationOf(PortState port) => port.Request?.PodCreated ?? Agent?.DatesPodsSince;
+
     /// <summary>Applies one event of the node's journal. It accepts every event and validates nothing.</summary>
     public NodeState Apply(EventEnvelope envelope, IEvent e)
     {

@@ -149,7 +149,10 @@ internal sealed class Attacher(
             node.BootId,
             handle is null ? null : new VirtualAttachment(handle.Joined.Network, handle.Claimed),
             OwnerInterface: request.PrimaryInterface,
-            RuntimeConfig: configuration.Runtime.IsEmpty ? null : configuration.Runtime);
+            RuntimeConfig: configuration.Runtime.IsEmpty ? null : configuration.Runtime)
+        {
+            PodCreated = request.PodCreated,
+        };
     }
 
     /// <summary>The gateway of the attachment's network; null if the network has no addresses of the family.</summary>

@@ -24,6 +24,9 @@ public sealed record CniRequest(
     /// <summary>The pod's annotations, if they have been read already.</summary>
     public PodAnnotations? Annotations { get; init; }
 
+    /// <inheritdoc cref="PortEvent.AttachmentRequested.PodCreated"/>
+    public DateTimeOffset? PodCreated { get; init; }
+
     /// <summary>The interface whose ADD also creates this one; null for the interface that the runtime requests.</summary>
     public InterfaceName? PrimaryInterface { get; init; }
 

@@ -30,6 +30,9 @@ public sealed record PodAnnotations(string? Addresses, string? Mac, string? Netw
     /// <summary>The annotations could not be read.</summary>
     public static PodAnnotations Unread { get; } = None with { IsUnread = true };
 
+    /// <summary>The Pod's creation time. Only the stored annotations have it, which stand in for the Pod.</summary>
+    public DateTimeOffset? PodCreated { get; init; }
+
     [JsonIgnore]
     public bool IsUnread { get; private init; }
 

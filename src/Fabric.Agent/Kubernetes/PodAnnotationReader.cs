@@ -37,11 +37,15 @@ public sealed class PodAnnotationReader(
     /// <summary>Subscribes to the watch.</summary>
     public void Start() => pods.Changed += OnPodChanged;
 
-    public async ValueTask<CniRequest> EnrichAsync(CniRequest request, CancellationToken cancellationToken) =>
-        request.Args.Pod is { } pod
-            && (request.Attachment!.Value.IfName.Value == PodAnnotations.PrimaryInterface || request.Configuration.Type == PodAnnotations.SecondaryType)
-        ? request with { Annotations = await ReadAsync(pod, cancellationToken) }
-        : request;
+    public async ValueTask<CniRequest> EnrichAsync(CniRequest request, CancellationToken cancellationToken)
+    {
+        if (request.Args.Pod is not { } pod)
+            return request;
+        var usesAnnotations = request.Attachment!.Value.IfName.Value == PodAnnotations.PrimaryInterface
+            || request.Configuration.Type == PodAnnotations.SecondaryType;
+        var annotations = usesAnnotations ? await ReadAsync(pod, cancellationToken) : request.Annotations;
+        return request with { Annotations = annotations, PodCreated = Find(pod)?.CreatedAt ?? FindStored(pod.Uid)?.PodCreated ?? time.GetUtcNow() };
+    }
 
     public ValueTask<CniError?> PrepareAsync(CniRequest request, CancellationToken cancellationToken)
     {

@@ -55,7 +55,8 @@ public sealed class StoredAnnotations(string path, KnownPods pods, TimeProvider 
         await _writing;
         if (pods.All is not { } all)
             return;
-        var current = all.Where(pod => !pod.HasEnded).DistinctBy(UidOf).ToImmutableSortedDictionary(UidOf, pod => pod.Annotations);
+        var current = all.Where(pod => !pod.HasEnded).DistinctBy(UidOf)
+            .ToImmutableSortedDictionary(UidOf, pod => pod.Annotations with { PodCreated = pod.CreatedAt });
         if (current.SequenceEqual(_stored))
             return;
         _stored = current;

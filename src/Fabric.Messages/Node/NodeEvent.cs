@@ -17,6 +17,10 @@ public abstract record NodeEvent : IEvent
         [property: Redact(Sensitive.Identifier)] string Version, [property: Redact(Sensitive.Identifier)] string BootId, bool NewBoot)
         : NodeEvent
     {
+        /// <summary>When the node's agents began to record <see cref="PortEvent.AttachmentRequested.PodCreated"/>. A pod without it is older.</summary>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+        public DateTimeOffset? DatesPodsSince { get; init; }
+
         public override string Describe() =>
             $"agent {Version} started on {Node}, incarnation {Incarnation}{(NewBoot ? ", first since the machine booted" : "")}";
     }

@@ -51,6 +51,10 @@ public abstract record PortEvent : IEvent
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] RuntimeConfig? RuntimeConfig = null,
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] ServiceChainConfig? Chains = null) : PortEvent, IInterningEvent
     {
+        /// <summary>The Pod's creation time, or the time of the ADD if that is not known. Null without Kubernetes, and in the last release.</summary>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+        public DateTimeOffset? PodCreated { get; init; }
+
         /// <summary><see cref="RuntimeConfig"/>, recovered from the configuration digest if an older release's snapshot has dropped it.</summary>
         [JsonIgnore]
         public RuntimeConfig Runtime => RuntimeConfig ?? (OwnerInterface is null ? RuntimeConfig.FromDigest(ConfigurationDigest) : null) ?? RuntimeConfig.None;

@@ -31,7 +31,10 @@ internal sealed class JournalMaintenance(
         using var timeout = new CancellationTokenSource(StartTimeout, time);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
         var start = new NodeEvent.AgentStarted(
-            node.Options.NodeName, node.NodeUid, identity.Incarnation, node.Version, node.BootId, newBoot);
+            node.Options.NodeName, node.NodeUid, identity.Incarnation, node.Version, node.BootId, newBoot)
+        {
+            DatesPodsSince = projection.State.Agent?.DatesPodsSince ?? time.GetUtcNow(),
+        };
         await host.AskAsync(AgentLifecycle.Id(start.Node), new AgentLifecycle.Record(start), new AskContext(CorrelationId.None, StartTimeout));
         try
         {

@@ -33,8 +33,12 @@ internal sealed class ConnectionEvaluator
 
     private PolicyVerdict? FindDenial(MapConnection connection, string pod, PolicyDirection direction, NodeState? state)
     {
-        var key = connection.Network is { } network ? $"{pod}@{network}" : pod;
-        return state?.Policies.Pods.GetValueOrDefault(key) is { } policies
+        if (state is null || pod.Split('/') is not [var ns, var name])
+            return null;
+        var address = direction == PolicyDirection.Egress ? connection.Connection.Source : connection.Connection.Target;
+        // Without a deleted Pod the name decides, which saves reading the node's ports.
+        var sandbox = state.Policies.DeletedPods is null ? new PodRef(ns, name, "") : new PodSandboxes(state).At(ns, name, connection.Network, address);
+        return state.Policies.PoliciesOf(sandbox, connection.Network) is { } policies
             && EvaluatorOf(state, connection.Domains).Evaluate(policies, direction, connection.Connection) is { IsAllowed: false } verdict ? verdict : null;
     }
 

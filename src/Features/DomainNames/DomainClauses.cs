@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 using Fabric.Policy;
 
@@ -28,9 +29,8 @@ public sealed class DomainClauses
         where rule?.Domain is not null
         select new DomainClause(rule, flow.Table, flow.Priority, action)).DistinctBy(c => c.Action.Id).ToDictionary(c => c.Action.Id);
 
-    /// <param name="pod">NAMESPACE/NAME.</param>
-    public static DomainClauses ForPod(string pod, PolicyState policies, IReadOnlyDictionary<uint, DomainClause> clauses) =>
-        new([.. (policies.Pods.GetValueOrDefault(pod)?.Rules ?? []).Select(r => clauses.GetValueOrDefault(r.Rule)).OfType<DomainClause>()]);
+    public static DomainClauses ForPod(PodRef pod, PolicyState policies, IReadOnlyDictionary<uint, DomainClause> clauses) =>
+        new([.. (policies.PoliciesOf(pod, null)?.Rules ?? []).Select(r => clauses.GetValueOrDefault(r.Rule)).OfType<DomainClause>()]);
 
     /// <summary>These clauses, and those of earlier rules that the bridge may still have.</summary>
     public DomainClauses Union(DomainClauses earlier) => new([.. All.Concat(earlier.All).DistinctBy(c => (c.Table, c.Priority, c.Action.Id))]);

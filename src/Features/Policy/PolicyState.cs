@@ -81,7 +81,7 @@ public sealed record PolicyState(
     /// <summary>The policies of a pod's interfaces on a network; null if none selects it.</summary>
     /// <param name="network">Null: the default network.</param>
     public PodPolicies? PoliciesOf(PodRef pod, NetworkName? network) => DeletedPods?.Contains(pod.Uid) == true
-        ? PodPolicies.Closed(pod.Namespace, pod.Name, network)
+        ? PodPolicies.Closed(pod.Namespace, pod.Name, network) with { IsDeleted = true }
         : Pods.GetValueOrDefault(PodPolicies.KeyOf(pod.Namespace, pod.Name, network));
 
     /// <summary>The change that turns this state into another.</summary>

@@ -72,6 +72,22 @@ public sealed class PodAnnotationReaderTests
     });
 
     [Fact]
+    public void An_ADD_gets_its_Pods_creation_time_even_without_the_API() => Run(async bench =>
+    {
+        bench.Api.Api.Before = (_, cancellationToken) => Task.Delay(Timeout.InfiniteTimeSpan, bench.Time, cancellationToken);
+        var created = bench.Time.GetUtcNow().AddDays(-1);
+        bench.Pods.Add(new PodSummary("default", "a", "uid-watched", null, PodAnnotations.None) { CreatedAt = created });
+        bench.Stored["uid-known"] = PodAnnotations.None with { PodCreated = created };
+
+        Assert.Equal(created, await CreationAsync("uid-watched"));
+        Assert.Equal(created, await CreationAsync("uid-known"));
+        Assert.Equal(await CreationAsync("0123456789abcdef0123456789abcdef"), bench.Time.GetUtcNow());
+
+        async Task<DateTimeOffset?> CreationAsync(string uid) =>
+            (await bench.Reader.EnrichAsync(Request($"K8S_POD_NAMESPACE=default;K8S_POD_NAME=a;K8S_POD_UID={uid}"), default)).PodCreated;
+    });
+
+    [Fact]
     public void Ignored_annotations_are_reported_once_they_are_read() => Run(async bench =>
     {
         var (pod, plain) = (new PodRef("default", "a-1", "uid-1"), Plain(""));

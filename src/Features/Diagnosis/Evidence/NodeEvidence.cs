@@ -82,7 +82,8 @@ public sealed record ResolvedName(ImmutableArray<ResolvedAddress> Answers);
 
 /// <param name="Pod">NAMESPACE/NAME.</param>
 /// <param name="Period">From the first answer with the address until its expiry. The newest answers stay open-ended, because a pod may keep using them.</param>
-public sealed record ResolvedAddress(string Pod, IpAddress Address, Period Period);
+/// <param name="PodCreated">See <see cref="TrafficEnd.Created"/>.</param>
+public sealed record ResolvedAddress(string Pod, IpAddress Address, Period Period, DateTimeOffset? PodCreated = null);
 
 /// <summary>The nodes that prefixes were routed to since the start of the range.</summary>
 public sealed record PrefixList(ImmutableArray<PrefixOwner> Owners);

@@ -26,7 +26,7 @@ internal static class NodeEvidenceReader
     public static async Task<PodList> ReadPodsAsync(string journal, EvidenceQuery query, CancellationToken cancellationToken)
     {
         await using var history = await NodeHistory.OpenAsync(journal, cancellationToken);
-        var pods = WithCreationTimes(await ReplayPodsAsync(history, query, cancellationToken), ReadLabels(journal, query));
+        var pods = await ReplayPodsAsync(history, query, cancellationToken);
         var excerpt = await JournalExcerpt.ReadAsync(EvidenceJournal.Instance, journal, query.Since, query.Until, cancellationToken);
         var hostPods = PodStateReader.HostPods(excerpt, query).Where(pod => IsWanted(pod.Name)).ToList();
         var state = hostPods.Count == 0 ? null : (await history.StateAtAsync(at: null, cancellationToken)).State;
@@ -54,8 +54,7 @@ internal static class NodeEvidenceReader
         var excerpt = await ReadExcerptAsync(journal, query, cancellationToken);
         var events = excerpt.Events.Select(e => (EvidenceRecorded)e.Event).ToList();
         var faults = await ReadFaultsAsync(history, excerpt, query, cancellationToken);
-        var labeled = ReadLabels(journal, query);
-        return new NodeEvidence(WithCreationTimes(await ReplayPodsAsync(history, query, cancellationToken), labeled), labeled, [.. faults],
+        return new NodeEvidence(await ReplayPodsAsync(history, query, cancellationToken), ReadLabels(journal, query), [.. faults],
             [.. events.SelectMany(e => e.Changes)], [.. events.SelectMany(e => e.Scans)],
             excerpt.DroppedUntil is { } first ? [$"its probes and changes before {Rfc3339TimeConverter.Text(first)} are no longer kept"] : [])
         {
@@ -108,15 +107,21 @@ internal static class NodeEvidenceReader
     public static async Task<ResolvedName> ReadNameAsync(string journal, EvidenceQuery query, CancellationToken cancellationToken)
     {
         var excerpt = await JournalExcerpt.ReadAsync(DnsHistory.Instance, journal, query.Since, query.Until, cancellationToken);
-        var answers = ((DnsState)excerpt.InitialState).Pods.Values.SelectMany(pod => pod.All, (pod, answer) => (pod.Pod, Answer: answer))
-            .Concat(excerpt.Events.SelectMany(e => ((DnsAnswersChanged)e.Event).Pods).SelectMany(pod => pod.Set, (pod, answer) => (pod.Pod, Answer: answer)));
+        var initial = ((DnsState)excerpt.InitialState).Pods.SelectMany(pod => pod.Value.All, (pod, answer) => (pod.Key, pod.Value.Pod, answer));
+        var later = excerpt.Events.SelectMany(e => ((DnsAnswersChanged)e.Event).Pods)
+            .SelectMany(pod => pod.Set, (pod, answer) => (pod.Attachment, pod.Pod, answer));
+        List<(AttachmentId Attachment, string Pod, DnsAnswer Answer)> answers = [.. initial.Concat(later).Where(a => a.answer.Names.Contains(query.Name))];
+        if (answers.Count == 0)
+            return new ResolvedName([]);
+        await using var history = await NodeHistory.OpenAsync(journal, cancellationToken);
+        var created = (await ReplayPortsAsync(history, query, cancellationToken)).ToLookup(port => port.Attachment, port => port.Pod.Created);
         return new ResolvedName(
         [
-            .. from pod in answers.Where(a => a.Answer.Names.Contains(query.Name)).GroupBy(a => (a.Pod, a.Answer.Address.IsV6), a => a.Answer)
+            .. from pod in answers.GroupBy(a => (a.Pod, Created: created[a.Attachment].Max(), a.Answer.Address.IsV6), a => a.Answer)
                let newest = pod.Max(answer => answer.At)
                from byAddress in pod.GroupBy(answer => answer.Address)
                let end = byAddress.Any(answer => answer.At == newest) ? DateTimeOffset.MaxValue : byAddress.Max(answer => answer.Expires)
-               select new ResolvedAddress(pod.Key.Pod, byAddress.Key, new Period(byAddress.Min(answer => answer.At), end)),
+               select new ResolvedAddress(pod.Key.Pod, byAddress.Key, new Period(byAddress.Min(answer => answer.At), end), pod.Key.Created),
         ]);
     }
 
@@ -170,13 +175,11 @@ internal static class NodeEvidenceReader
         }
     }
 
-    private static ImmutableArray<ConnectionEnd> WithCreationTimes(ImmutableArray<ConnectionEnd> pods, ImmutableArray<RecordedPod> recorded)
-    {
-        var byName = recorded.ToLookup(pod => (string?)$"{pod.Namespace}/{pod.Name}");
-        return [.. pods.Select(pod => pod with { Created = byName[pod.Pod].FirstOrDefault(same => same.Addresses.Any(pod.Addresses.Contains))?.Created })];
-    }
+    private static async Task<ImmutableArray<ConnectionEnd>> ReplayPodsAsync(NodeHistory history, EvidenceQuery query, CancellationToken cancellationToken) =>
+        [.. (await ReplayPortsAsync(history, query, cancellationToken)).Select(port => port.Pod)];
 
-    private static async Task<ImmutableArray<ConnectionEnd>> ReplayPodsAsync(NodeHistory history, EvidenceQuery query, CancellationToken cancellationToken)
+    private static async Task<List<(AttachmentId Attachment, ConnectionEnd Pod)>> ReplayPortsAsync(
+        NodeHistory history, EvidenceQuery query, CancellationToken cancellationToken)
     {
         var first = await history.FirstStateTimeAsync(cancellationToken);
         if (query.Until < first)
@@ -199,8 +202,9 @@ internal static class NodeEvidenceReader
             .. from entry in log.All
                let port = entry.Value
                where port.Request is { UserBridge: null } && port.Addresses.Any()
-               select new ConnectionEnd(state.Agent?.Node, port.Request!.Pod?.ToString(), [.. port.Addresses.Select(a => a.Address).OrderBy(a => a.IsV6)],
-                   entry.Period, port.Request.Virtual?.Network),
+               let addresses = port.Addresses.Select(a => a.Address).OrderBy(a => a.IsV6)
+               let pod = new ConnectionEnd(state.Agent?.Node, port.Request!.Pod?.ToString(), [.. addresses], entry.Period, port.Request.Virtual?.Network)
+               select (port.Request!.Attachment, pod with { Created = state.PodCreationOf(port) }),
         ];
     }
 }

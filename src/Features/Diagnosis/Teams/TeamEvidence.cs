@@ -25,7 +25,7 @@ internal sealed class TeamEvidence(TeamScope team, TeamPeers contacts)
         PodList list => new PodList(FilterPods(list.Pods, query)),
         NodeEvidence node => FilterNode(node, query),
         NodeAttempts attempts => FilterAttempts(attempts),
-        ResolvedName name => new ResolvedName([.. name.Answers.Where(found => team.Owns(found.Pod) && found.Period.From >= team.Since)]),
+        ResolvedName name => new ResolvedName([.. name.Answers.Where(IsOwn)]),
         ServiceTimeline service => FilterService(service, query),
         _ => throw new UnreachableException($"{typeof(T).Name} has no view for teams"),
     });
@@ -45,6 +45,8 @@ internal sealed class TeamEvidence(TeamScope team, TeamPeers contacts)
 
         PortRecord PortOf(PortRecord port) => new($"{portNames.IndexOf(port.Name)}", port.Protocol, port.Port, port.NodePort);
     }
+
+    private bool IsOwn(ResolvedAddress answer) => team.Owns(answer.Pod) && answer.Period.From >= team.Since && !(answer.PodCreated < team.Since);
 
     private ImmutableArray<ConnectionEnd> FilterPods(ImmutableArray<ConnectionEnd> pods, EvidenceQuery query)
     {

@@ -33,8 +33,9 @@ internal sealed class DomainCommands : ICommandSource, IConditionCheck
     }
 
     /// <summary>Keeps only the answers that a team (a namespace-scoped user) may see.</summary>
-    private static DomainsResult FilterForTeam(DomainsResult result, TeamScope team) => new(result.At, result.Node, result.Resolvers,
-        [.. result.Answers.Where(entry => team.Owns(entry.Pod) && entry.Answer.At >= team.Since)], TeamScope.RedactAsOf(result.AsOf));
+    internal static DomainsResult FilterForTeam(DomainsResult result, TeamScope team) => new(result.At, result.Node, result.Resolvers,
+        [.. result.Answers.Where(entry => team.Owns(entry.Pod) && entry.Answer.At >= team.Since && !(entry.PodCreated < team.Since))],
+        TeamScope.RedactAsOf(result.AsOf));
 
     private static DomainsResult FilterByName(DomainsResult result, NameSelection selection)
     {

@@ -22,7 +22,7 @@ internal sealed class DnsTrace : ITraceStep
 
         IEnumerable<Flow> FlowsOf(AttachmentId attachment, PodAnswers answers)
         {
-            var clauses = DomainClauses.ForPod(answers.Pod, state.Policies, all);
+            var clauses = DomainClauses.ForPod(state.Ports[attachment].Request!.Pod!, state.Policies, all);
             var flows = new AddressFlows([.. state.Ports[attachment].Addresses.Select(a => a.Address)],
                 (address, status) => answers.Find(address).Where(a => a.Status == status).SelectMany(clauses.Matching), cluster);
             return answers.ByAddress.Keys.SelectMany(address => flows.ForAddress(address));

@@ -14,13 +14,17 @@ public sealed record DomainsResult(
     public static DomainsResult Of(TimestampedState snapshot, DnsState dns, ImmutableArray<IpAddress>? resolvers) => new(snapshot.At, snapshot.Node, resolvers,
         [
             .. from pod in dns.Pods
-               where snapshot.State.Ports.ContainsKey(pod.Key)
-               let applied = (snapshot.State.Policies.Pods.GetValueOrDefault(pod.Value.Pod)?.Rules ?? [])
+               let port = snapshot.State.Ports.GetValueOrDefault(pod.Key)
+               where port?.Request?.Pod is not null
+               let applied = (snapshot.State.Policies.PoliciesOf(port.Request!.Pod!, null)?.Rules ?? [])
                    .Select(r => snapshot.State.Policies.Rules.GetValueOrDefault(r.Rule)).OfType<PolicyRule>()
                let rules = new DomainIndex<PolicyRule>(applied.Where(rule => rule.Domain is not null), rule => rule.Domain!)
                from answer in pod.Value.All
                orderby pod.Value.Pod, answer.Name, answer.Address
-               select new DomainEntry(pod.Value.Pod, answer, [.. answer.Names.SelectMany(rules.Find).Select(rule => $"{rule}").Distinct()]),
+               select new DomainEntry(pod.Value.Pod, answer, [.. answer.Names.SelectMany(rules.Find).Select(rule => $"{rule}").Distinct()])
+               {
+                   PodCreated = snapshot.State.PodCreationOf(port),
+               },
         ], snapshot.AsOf);
 
     /// <exception cref="HistoryException">The journal of DNS answers does not go back that far.</exception>
@@ -39,7 +43,12 @@ public sealed record DomainsResult(
 
 /// <param name="Pod">NAMESPACE/NAME.</param>
 /// <param name="Rules">The pod's rules with one of the answer's names.</param>
-public sealed record DomainEntry([property: Redact(Sensitive.PodKey)] string Pod, DnsAnswer Answer, ImmutableArray<string> Rules);
+public sealed record DomainEntry([property: Redact(Sensitive.PodKey)] string Pod, DnsAnswer Answer, ImmutableArray<string> Rules)
+{
+    /// <inheritdoc cref="TrafficEnd.Created"/>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public DateTimeOffset? PodCreated { get; init; }
+}
 
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, RespectNullableAnnotations = true,
     RespectRequiredConstructorParameters = true, Converters = [typeof(Rfc3339TimeConverter)])]

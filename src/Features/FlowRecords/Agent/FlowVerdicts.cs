@@ -14,10 +14,13 @@ internal sealed class FlowVerdicts
     private PolicyEvaluator _evaluator = new(PolicyState.Empty);
     private AuditedPolicies _audited = AuditedPolicies.None;
     private DnsIndex _dns = new(DnsState.Empty, NodeState.Initial);
+    private PodSandboxes _sandboxes = new(NodeState.Initial);
     private object? _ports;
 
     public void Update(NodeState state, AuditedPolicies audited, DnsState dns)
     {
+        if (!ReferenceEquals(state.Ports, _ports))
+            _sandboxes = new PodSandboxes(state);
         if (!ReferenceEquals(dns, _dns.State) || !ReferenceEquals(state.Ports, _ports))
             (_dns, _ports) = (new DnsIndex(dns, state), state.Ports);
         var cluster = _evaluator.Cluster.Update(state);
@@ -72,11 +75,12 @@ internal sealed class FlowVerdicts
         _evaluator.NamesOf = namesOf;
         if (pod is not { Namespace: { } ns, Pod: { } name } || connection.Source.Bits == 0 || connection.Target.Bits == 0)
             return null;
-        var key = PodPolicies.KeyOf(ns, name, network);
-        var enforced = _evaluator.State.Pods.GetValueOrDefault(key) is { } policies ? _evaluator.Evaluate(policies, direction, connection) : null;
+        var policies = _evaluator.State.PoliciesOf(_sandboxes.At(ns, name, network, pod.Address), network);
+        var enforced = policies is null ? null : _evaluator.Evaluate(policies, direction, connection);
         if (enforced is { IsAllowed: false })
             return Describe(TrafficVerdict.Denied, enforced);
-        var audited = _audited.Pods.GetValueOrDefault(key) is { } staged ? _evaluator.Evaluate(staged, direction, connection) : null;
+        var audited = _audited.Pods.GetValueOrDefault(PodPolicies.KeyOf(ns, name, network)) is { } staged
+            ? _evaluator.Evaluate(staged, direction, connection) : null;
         return audited is { IsAllowed: false } ? Describe(TrafficVerdict.Audit, audited)
             : (audited ?? enforced) is { Outcome: PolicyOutcome.Accepted } accepted ? Describe(TrafficVerdict.Allowed, accepted) : null;
     }

@@ -102,8 +102,7 @@ internal sealed class DropLog(Func<NodeState> getState, TimeProvider time, ILogg
     {
         var state = getState();
         var localAddress = key.Direction == PolicyDirection.Egress ? key.Connection.Source : key.Connection.Target;
-        if (FindLocalPod(localAddress, key.Network) is not { } pod
-            || state.Policies.Pods.GetValueOrDefault(PodPolicies.KeyOf(pod.Namespace, pod.Name, NetworkOf(key.Network))) is not { } policies)
+        if (FindLocalPod(localAddress, key.Network) is not { } pod || state.Policies.PoliciesOf(pod, NetworkOf(key.Network)) is not { } policies)
             return null;
         // An evaluator caches the address sets that it has indexed.
         if (_evaluator is not { } evaluator || !ReferenceEquals(evaluator.State, state.Policies))

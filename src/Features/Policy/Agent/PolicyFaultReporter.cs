@@ -40,7 +40,8 @@ internal sealed class PolicyFaultReporter
             _reports.Wake();
         }
         if (hadProblems || summary?.Definition.Problems.Length > 0)
-            All = [.. _policies.SelectMany(p => p.Value.Definition.Problems.Select(f => new PolicyFaultEntry(p.Key, f.Field, f.Value, f.Message)))];
+            All = [.. _policies.SelectMany(p => p.Value.Definition.Problems,
+                (p, f) => new PolicyFaultEntry(p.Key, f.Field, f.Value, f.Message, p.Value.Created))];
     }
 
     /// <summary>Reports errors until cancelled.</summary>

@@ -54,7 +54,8 @@ internal sealed class PolicyObjects
 
         IPolicyWatch Watch<T>(ResourceKind<T> kind, Func<T, PolicyDefinition> read, Func<T, JsonElement?> specOf)
             where T : class, IApiObject => new PolicyWatch<T>(kind, new(api, kind, ObjectQuery.All,
-                o => Notify(kind, o, specOf(o), new PolicySummary(read(o), o.Metadata.Uid ?? "", o.Metadata.Generation ?? 0)), time, log, jitter)
+                o => Notify(kind, o, specOf(o), new PolicySummary(read(o), o.Metadata.Uid ?? "", o.Metadata.Generation ?? 0, o.Metadata.CreationTimestamp)),
+                time, log, jitter)
             {
                 ListsFromCache = true,
                 IsOptional = kind.Kind != NetworkPolicyObject.Resource.Kind,
@@ -134,7 +135,7 @@ internal sealed class PolicyObjects
 }
 
 /// <summary>A parsed policy, with the UID and generation of its object.</summary>
-internal sealed record PolicySummary(PolicyDefinition Definition, string Uid, long Generation);
+internal sealed record PolicySummary(PolicyDefinition Definition, string Uid, long Generation, DateTimeOffset? Created = null);
 
 /// <summary>The namespace data that policies need.</summary>
 /// <param name="Problem">The error in its annotations, or null.</param>

@@ -14,7 +14,7 @@ internal static class PolicyView
     public static void Write(PoliciesResult result, string? filter, bool verbose, TextOutput output)
     {
         foreach (var pod in result.Pods.Where(p => p.Closed))
-            output.Write($"CLOSED: {pod.Key}, because the policies that select it are not known yet; only its own node reaches it\n");
+            output.Write($"CLOSED: {pod.Key}, because {pod.WhyClosed}; only its own node reaches it\n");
         foreach (var condition in result.Conditions)
             output.Write($"{condition}\n");
         foreach (var policy in result.Audited)

@@ -28,6 +28,7 @@ public static class PolicyRemedy
         return verdict.Outcome switch
         {
             _ when !verdict.OverBudgetPolicies.IsEmpty => OverBudget,
+            PolicyOutcome.Closed when verdict.Pod.IsDeleted => "wait until the kubelet has stopped the deleted pod, and use its successor",
             PolicyOutcome.Closed => "wait until the agent has read the pod's labels from the Kubernetes API: fabric status says whether it answers",
             PolicyOutcome.Denied when verdict.Rule?.Tier == PolicyTier.NetworkPolicy => NarrowDenyRule(verdict),
             PolicyOutcome.NoRule when verdict.IsToApiServer => AddRule(verdict, RuleFor(verdict, null)!),

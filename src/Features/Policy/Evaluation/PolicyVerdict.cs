@@ -41,6 +41,7 @@ public sealed record PolicyVerdict(
         PolicyOutcome.NotSelected => $"no policy selects pod {Pod.Key} for {EnumNames.Of(Direction)}",
         PolicyOutcome.Accepted => Rule?.Domain is { } domain ? $"allowed by {Rule}, for {domain}" : $"allowed by {Rule}",
         PolicyOutcome.Denied => $"denied by {Rule}",
+        PolicyOutcome.Closed when Pod.IsDeleted => $"pod {Pod.Key} is closed, because its Pod was deleted",
         PolicyOutcome.Closed => Direction == PolicyDirection.Ingress
             ? $"pod {Pod.Key} is closed, because the policies that select it are not known yet: only its own node reaches it"
             : $"pod {Pod.Key} is closed, because the policies that select it are not known yet: its egress traffic is dropped",

@@ -29,6 +29,10 @@ public sealed record PodPolicies(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public ImmutableArray<PolicyRef>? OverBudgetPolicies { get; init; }
 
+    /// <summary>It is closed because its Pod was deleted. The journal has that in <see cref="PolicyState.DeletedPods"/>.</summary>
+    [JsonIgnore]
+    public bool IsDeleted { get; init; }
+
     /// <summary>Whether to log packets that are dropped because no rule allows them.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool LogsDrops { get; init; }

@@ -41,6 +41,21 @@ public sealed record SelectedPodEntry(
     bool EgressIsolated,
     ImmutableArray<AppliedRuleEntry> Rules)
 {
+    /// <inheritdoc cref="TrafficEnd.Created"/>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public DateTimeOffset? Created { get; init; }
+
+    /// <summary>It is closed because its Pod was deleted.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool Deleted { get; init; }
+
+    [JsonIgnore]
+    public string WhyClosed => Deleted ? "its Pod was deleted" : "the policies that select it are not known yet";
+
+    /// <summary>The pod has no interface on the node yet, or none any more.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool Detached { get; init; }
+
     /// <summary>The NetworkPolicies that isolate it for ingress, including those without rules.</summary>
     public ImmutableArray<PolicyRef> IngressPolicies { get; init; } = [];
 
@@ -103,7 +118,10 @@ public sealed record PeerSetEntry(string Name, ImmutableArray<PolicyPeer> Member
 
 /// <summary>A field of a policy that is invalid or not supported.</summary>
 /// <param name="Value">The value as written in the object.</param>
-public sealed record PolicyFaultEntry(PolicyRef Policy, string Field, string Value, string Message);
+/// <param name="Created">The policy's creation time, if it is known.</param>
+public sealed record PolicyFaultEntry(
+    PolicyRef Policy, string Field, string Value, string Message,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] DateTimeOffset? Created = null);
 
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, RespectNullableAnnotations = true,
     RespectRequiredConstructorParameters = true, Converters = [typeof(Rfc3339TimeConverter)])]

@@ -47,6 +47,7 @@ internal sealed class PolicyCauses(NodeHistory history)
         return CauseChain.Empty with { Missing = "the journal no longer has the policy change that caused this" };
 
         bool IsRelevant(PoliciesChanged change) => change.Pods.Any(p => p.Key == verdict.Pod.Key)
+            || verdict.Outcome == PolicyOutcome.Closed && change.DeletedPods is not null
             || change.Rules.Any(r => rules.Contains(r.Id))
             || change.Sets.Any(s => sets.Contains(s.Set) && s.Added.Concat(s.Removed).Any(p => p.Block.Contains(peer)));
     }
@@ -86,7 +87,9 @@ internal sealed class PolicyCauses(NodeHistory history)
         {
             return null;
         }
-        return before.Policies.Pods.GetValueOrDefault(verdict.Pod.Key) is { } pod
+        var address = verdict.Direction == PolicyDirection.Egress ? verdict.Connection.Source : verdict.Connection.Target;
+        var sandbox = new PodSandboxes(before).At(verdict.Pod.Namespace, verdict.Pod.Name, verdict.Pod.Network, address);
+        return before.Policies.PoliciesOf(sandbox, verdict.Pod.Network) is { } pod
             ? TracedVerdicts.Evaluate(new PolicyEvaluator(before.Policies), before, pod, verdict.Direction, verdict.Service ?? verdict.Connection)
             : null;
     }

@@ -10,19 +10,27 @@ public static class PolicyResults
     public static PoliciesResult Policies(
         TimestampedState at, PolicyCounts? counts, ImmutableArray<PolicyFaultEntry> faults, ImmutableArray<string> conditions)
     {
-        var state = at.State.Policies;
+        var (state, sandboxes) = (at.State.Policies, new PodSandboxes(at.State));
+        var closed = sandboxes.Deleted.Where(pod => pod == sandboxes.Newest(pod.Namespace, pod.Name)!.Request!.Pod)
+            .Select(pod => state.PoliciesOf(pod, null)!);
         return new PoliciesResult(at.At, at.Node,
             [
-                .. state.Pods.Values.Select(p => new SelectedPodEntry(p.Namespace, p.Name, p.Network, p.AwaitsPolicies, p.IsIngressIsolated, p.IsEgressIsolated,
+                .. from named in state.Pods.Values.UnionBy(closed, pod => pod.Key)
+                let port = sandboxes.Newest(named.Namespace, named.Name)
+                let p = port is null ? named : state.PoliciesOf(port.Request!.Pod!, named.Network)!
+                select new SelectedPodEntry(p.Namespace, p.Name, p.Network, p.AwaitsPolicies, p.IsIngressIsolated, p.IsEgressIsolated,
                     [.. p.Rules.Select(r => new AppliedRuleEntry(r.Rule, r.Port))])
                 {
+                    Created = port is null ? null : at.State.PodCreationOf(port),
+                    Deleted = p.IsDeleted,
+                    Detached = port is null,
                     IngressPolicies = p.IngressPolicies ?? [],
                     EgressPolicies = p.EgressPolicies ?? [],
                     IngressDropped = Dropped(p, PolicyDirection.Ingress)?.Packets,
                     IngressDroppedBytes = Dropped(p, PolicyDirection.Ingress)?.Bytes,
                     EgressDropped = Dropped(p, PolicyDirection.Egress)?.Packets,
                     EgressDroppedBytes = Dropped(p, PolicyDirection.Egress)?.Bytes,
-                }),
+                },
             ],
             [
                 .. state.Rules.Values.Select(r => new PolicyRuleEntry(r.Id, r.Policy, r.Part, r.Direction, r.Tier, r.Order, r.Action, r.Network, r.Peers,

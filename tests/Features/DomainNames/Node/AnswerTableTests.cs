@@ -22,7 +22,7 @@ public sealed class AnswerTableTests
             PolicyAction.Accept, null, [], null) { Domain = "*.allowed.test" };
         _table = new AnswerTable(maxNames: 3, maxAddresses: 4, (answer, change) => _reported.Add($"{change} {answer.Address.Bits} {answer.Status}"))
         {
-            Clauses = DomainClauses.ForPod("shop/web", policies,
+            Clauses = DomainClauses.ForPod(new PodRef("shop", "web", ""), policies,
                 new Dictionary<uint, DomainClause> { [1] = new(rule, 90, 1, new ConjunctionAction(1, 2, 2)) }),
         };
     }

@@ -35,7 +35,7 @@ public sealed class InClusterNameTests
         var watched = WatchedPod.ListAll(s_state, false).Single();
         _pod = new PodLearner(watched.Attachment, watched.Pod, new DnsOptions(false, [], false, TimeSpan.Zero, 100, 100, Retention.Default), (_, _, _) => { });
         var clauses = DomainClauses.FromFlows(PolicyFlowSource.DomainClausesOf(s_state.Policies), s_state.Policies);
-        _pod.Update(watched, DomainClauses.ForPod(watched.Pod, s_state.Policies, clauses), s_now);
+        _pod.Update(watched, DomainClauses.ForPod(s_state.Ports[watched.Attachment].Request!.Pod!, s_state.Policies, clauses), s_now);
     }
 
     [Theory]

@@ -278,7 +278,10 @@ internal sealed class OvsPlugin(
             Attempt: 0,
             settings().BootId,
             UserBridgePort.PlaceholderNetwork,
-            UserBridge: location.Port);
+            UserBridge: location.Port)
+        {
+            PodCreated = request.PodCreated,
+        };
     }
 
     private static async Task<(PortEvent.AttachmentRequested? Leased, CniError? Error)> LeaseAsync(

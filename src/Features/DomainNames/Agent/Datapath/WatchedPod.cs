@@ -23,7 +23,7 @@ internal sealed record WatchedPod(AttachmentId Attachment, string Pod, uint Port
                 continue;
 
             var key = PodPolicies.KeyOf(pod.Namespace, pod.Name, null);
-            var policies = state.Policies.Pods.GetValueOrDefault(key);
+            var policies = state.Policies.PoliciesOf(pod, null);
             var holdsAnswers = policies?.Rules.Any(applied => rules.Contains(applied.Rule)) == true;
             if (holdsAnswers || recordsAll || policies is { HasAuditedDomains: true })
             {
@@ -36,5 +36,6 @@ internal sealed record WatchedPod(AttachmentId Attachment, string Pod, uint Port
     /// <summary>Whether <see cref="ListAll"/> returns the same pods for two states. It compares only references.</summary>
     public static bool HaveSameInputs(NodeState first, NodeState second) =>
         ReferenceEquals(first.Ports, second.Ports) && ReferenceEquals(first.Bridge, second.Bridge)
-        && ReferenceEquals(first.Policies.Rules, second.Policies.Rules) && ReferenceEquals(first.Policies.Pods, second.Policies.Pods);
+        && ReferenceEquals(first.Policies.Rules, second.Policies.Rules) && ReferenceEquals(first.Policies.Pods, second.Policies.Pods)
+        && first.Policies.DeletedPods == second.Policies.DeletedPods;
 }

@@ -95,9 +95,9 @@ internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Fu
         foreach (var pod in _pods.Values)
         {
             var watchedPod = watched.GetValueOrDefault(pod.Attachment);
-            var podClauses = watchedPod is null ? DomainClauses.None : DomainClauses.ForPod(pod.Pod, latest.Policies, clauses);
+            var podClauses = watchedPod is null ? DomainClauses.None : DomainClauses.ForPod(SandboxOf(watchedPod), latest.Policies, clauses);
             pod.Update(watchedPod, watchedPod is null || programmedClauses is null ? podClauses
-                : podClauses.Union(DomainClauses.ForPod(pod.Pod, programmed, programmedClauses)), now);
+                : podClauses.Union(DomainClauses.ForPod(SandboxOf(watchedPod), programmed, programmedClauses)), now);
             if (watchedPod is not null)
                 _byPort[watchedPod.Port] = pod;
         }
@@ -199,7 +199,10 @@ internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Fu
         return batch;
     }
 
-    private static bool HaveSameRules(PolicyState one, PolicyState other) => ReferenceEquals(one.Rules, other.Rules) && ReferenceEquals(one.Pods, other.Pods);
+    private static bool HaveSameRules(PolicyState one, PolicyState other) =>
+        ReferenceEquals(one.Rules, other.Rules) && ReferenceEquals(one.Pods, other.Pods) && one.DeletedPods == other.DeletedPods;
+
+    private PodRef SandboxOf(WatchedPod pod) => _inputs.Latest.Ports[pod.Attachment].Request!.Pod!;
 
     private DateTimeOffset ExpiryOf(int ttlSeconds, DateTimeOffset now) => now + TimeSpan.FromSeconds(ttlSeconds) + options.GracePeriod;
 
@@ -326,7 +329,7 @@ internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Fu
     private void ResendIfAllowed(PodLearner pod, ReceivedPacket received)
     {
         var (denied, policies) = (received.Packet, _evaluator.State);
-        if (pod.Watched is null || received.IsSet(RegisterLayout.Translated) || policies.Pods.GetValueOrDefault(pod.Pod) is not { } podPolicies
+        if (pod.Watched is null || received.IsSet(RegisterLayout.Translated) || policies.PoliciesOf(SandboxOf(pod.Watched), null) is not { } podPolicies
             || DroppedPacket.Of(denied with { Table = (byte)PipelineTable.EgressDefault }) is not { Connection: var connection }
             || pod.Answers.Find(connection.Target).Where(answer => answer.Status == DnsAnswerStatus.Valid).ToArray() is not [_, ..] answers)
             return;

@@ -16,18 +16,18 @@ public sealed class PodDirectory(NodeName node, IKnownPods? knownPods, TimeProvi
 
     private readonly Dictionary<(NetworkName?, IpAddress), Entry> _entries = [];
     private readonly List<(PodAddressOwner Name, long SeenAt)> _replaced = [];
-    private ImmutableSortedDictionary<AttachmentId, PortState> _ports = NodeState.Initial.Ports;
+    private NodeState _state = NodeState.Initial;
     private ImmutableDictionary<(NetworkName?, IpAddress), TrafficEnd> _pods = ImmutableDictionary<(NetworkName?, IpAddress), TrafficEnd>.Empty;
     private long _refreshedAt;
 
     /// <summary>Call this on every state change, so that no short-lived pod is missed.</summary>
     public void Update(NodeState state)
     {
-        if (ReferenceEquals(state.Ports, _ports))
+        if (ReferenceEquals(state.Ports, _state.Ports))
             return;
-        _ports = state.Ports;
+        _state = state;
         // Once a second is enough for running pods. An ADD must not scan all pods of the node on each of its events.
-        if (_ports.Values.Any(port => port.Stage == PortStage.Unplumbing) || time.GetElapsedTime(_refreshedAt) >= s_refreshInterval)
+        if (_state.Ports.Values.Any(port => port.Stage == PortStage.Unplumbing) || time.GetElapsedTime(_refreshedAt) >= s_refreshInterval)
             Refresh();
     }
 
@@ -49,13 +49,13 @@ public sealed class PodDirectory(NodeName node, IKnownPods? knownPods, TimeProvi
         _refreshedAt = time.GetTimestamp();
         // A port that is being removed may have had the address before.
         var owners =
-            from port in _ports.Values
+            from port in _state.Ports.Values
             where port.Request is { Pod: not null, UserBridge: null }
             orderby port.IsDesired descending
             from address in port.Addresses
-            select (Key: (port.Request!.Virtual?.Network, address.Address), Pod: port.Request.Pod!);
-        foreach (var (key, pod) in owners.DistinctBy(owner => owner.Key))
-            Put(key, pod);
+            select (Key: (port.Request!.Virtual?.Network, address.Address), Port: port);
+        foreach (var (key, port) in owners.DistinctBy(owner => owner.Key))
+            Put(key, port);
         _replaced.RemoveAll(pod => time.GetElapsedTime(pod.SeenAt, _refreshedAt) > s_retention);
         foreach (var (key, _) in _entries.Where(e => time.GetElapsedTime(e.Value.SeenAt, _refreshedAt) > s_retention).ToList())
         {
@@ -64,8 +64,9 @@ public sealed class PodDirectory(NodeName node, IKnownPods? knownPods, TimeProvi
         }
     }
 
-    private void Put((NetworkName? Network, IpAddress Address) key, PodRef pod)
+    private void Put((NetworkName? Network, IpAddress Address) key, PortState port)
     {
+        var pod = port.Request!.Pod!;
         var summary = knownPods?.Find(pod.Namespace, pod.Name) is { } found && found.IsFor(pod) ? found : null;
         var labels = summary?.PolicyInfo?.Labels;
         // The Pod may be deleted from the API before its port is removed. Keep its labels in that case.
@@ -83,7 +84,7 @@ public sealed class PodDirectory(NodeName node, IKnownPods? knownPods, TimeProvi
             Pod = pod.Name,
             Workload = labels is null ? pod.Name : Workloads.NameOf(pod.Name, labels),
             Labels = labels is null ? null : Workloads.SelectorOf(labels),
-            Created = summary?.CreatedAt,
+            Created = summary?.CreatedAt ?? _state.PodCreationOf(port),
         });
     }
 

@@ -27,7 +27,7 @@ public sealed record TeamView(string Namespace, DateTimeOffset Since)
     {
         Since = node.Since < Since ? Since : node.Since,
         Fault = node.Fault is null ? null : TeamScope.HiddenError,
-        Pods = node.Pods.RemoveAll(pod => pod.Namespace == Namespace && pod.First < Since),
+        Pods = node.Pods.RemoveAll(pod => pod.Namespace == Namespace && (pod.First < Since || pod.Created < Since)),
         Requests =
         [
             // The names that a client has resolved are its own team's business.
