@@ -47,4 +47,9 @@ public sealed record JournalEventPosition(long Ordering, PersistenceId Stream, l
 /// <param name="SizeBytes">The journal's size on disk, or in memory.</param>
 public sealed record JournalExtent(
     long FirstOrdering, DateTimeOffset? FirstTime, long LastOrdering, DateTimeOffset? LastTime,
-    long DroppedThrough, long SizeBytes);
+    long DroppedThrough, long SizeBytes)
+{
+    /// <summary>The time from which the last compaction measured ages; null if there was none.</summary>
+    [JsonIgnore]
+    public DateTimeOffset? CompactedAt { get; init; }
+}

@@ -9,6 +9,9 @@ public sealed class RetentionClock
 
     public static readonly TimeSpan ConfirmationTime = TimeSpan.FromDays(1);
 
+    /// <summary>A time that is stored every few minutes is this recent after an ordinary restart.</summary>
+    private static readonly TimeSpan s_restartTolerance = TimeSpan.FromHours(1);
+
     private readonly Lock _gate = new();
     private readonly TimeProvider _time;
     private (DateTimeOffset Time, long Timestamp) _trusted;
@@ -20,6 +23,12 @@ public sealed class RetentionClock
         _time = time;
         _trusted = (lastTrusted ?? time.GetUtcNow(), time.GetTimestamp());
     }
+
+    /// <summary>Continues from a time that an earlier process has stored at intervals. A longer pause may be a wrong clock, and counts as a step.</summary>
+    public static RetentionClock Resume(TimeProvider time, DateTimeOffset? stored) => new(time, time.GetUtcNow() - stored > s_restartTolerance ? stored : null);
+
+    /// <summary>Continues from a journal's last compaction. Its newest events may already have the time of a wrong clock.</summary>
+    public static RetentionClock Resume(TimeProvider time, JournalExtent journal) => Resume(time, journal.CompactedAt ?? journal.FirstTime);
 
     public RetentionTime Read()
     {

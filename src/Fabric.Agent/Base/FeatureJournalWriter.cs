@@ -29,12 +29,12 @@ public sealed class FeatureJournalWriter : IAsyncDisposable
     private long _bytesSinceSnapshot;
     private long _snapshotBytes;
 
-    private FeatureJournalWriter(
-        FeatureJournal feature, INodeJournal journal, StreamHead head, PastSlice past, EntityHost primaryHost, HlcClock clock, Retention retention)
+    private FeatureJournalWriter(FeatureJournal feature, INodeJournal journal, StreamHead head, JournalExtent extent, PastSlice past, EntityHost primaryHost,
+        HlcClock clock, Retention retention)
     {
         (_feature, Events, _stream, _clock, _retention) = (feature, journal, head.Stream, clock, retention);
         (_sequenceNr, _ordering, State) = (head.LastSequenceNr, past.Ordering, past.State);
-        _retentionClock = new RetentionClock(clock.Time);
+        _retentionClock = RetentionClock.Resume(clock.Time, extent);
         _recorder = new FeatureRecorder(_stream.Kind);
         _host = primaryHost.StartSecondary(_stream.Kind, feature.Events.SeparateCatalog!);
         _host.Register(_recorder, journal);
@@ -83,7 +83,7 @@ public sealed class FeatureJournalWriter : IAsyncDisposable
             var past = await feature.ReadAsync(journal, long.MaxValue, cancellationToken);
             return past.StopReason is { } stop
                 ? throw new AgentException($"{stop}; install the version that wrote it, or delete {feature.FileName}")
-                : new FeatureJournalWriter(feature, journal, head, past, host, clock, retention);
+                : new FeatureJournalWriter(feature, journal, head, await journal.ReadExtentAsync(cancellationToken), past, host, clock, retention);
         }
         catch
         {

@@ -31,7 +31,7 @@ internal sealed class ArchiveRetention(IObjectStore store, SegmentCatalog catalo
     /// <summary>For each node that has exceeded its quota, the end of its last deleted hour.</summary>
     private readonly ConcurrentDictionary<NodeName, DateTimeOffset> _trimmedBefore = [];
 
-    private readonly RetentionClock _clock = new(time);
+    private readonly ArchiveClock _clock = new(store, catalog, time);
     private long _deletedBeforeTicks;
 
     /// <summary>Why uploads are refused; null while the archive is within its limits.</summary>
@@ -41,21 +41,19 @@ internal sealed class ArchiveRetention(IObjectStore store, SegmentCatalog catalo
 
     public DateTimeOffset? Oldest => _usage.Oldest;
 
-    public DateTimeOffset Cutoff =>
-        new(Math.Max(SegmentId.HourOf(_clock.Read().Earliest - limits.Age).UtcTicks, Volatile.Read(ref _deletedBeforeTicks)), TimeSpan.Zero);
-
     /// <summary>A node's part of the archive: about twice an equal share, so that ordinary differences between nodes cost none of them history.</summary>
     private double Quota => Math.Max(MinQuota, 2.0 / (Math.Max(1, _usage.NodeCount) + 1));
 
-    public DateTimeOffset CutoffOf(NodeName node) => new[] { Cutoff, _trimmedBefore.GetValueOrDefault(node) }.Max();
+    public async Task<DateTimeOffset> ReadCutoffAsync(NodeName node, CancellationToken cancellationToken) =>
+        new[] { await ReadCutoffAsync(cancellationToken), _trimmedBefore.GetValueOrDefault(node) }.Max();
 
     /// <exception cref="ArchiveException">The segment would be deleted at once, its node exceeds its quota, or the archive stays above its size limit.</exception>
-    public void EnsureWithinLimits(Segment segment)
+    public async Task EnsureWithinLimitsAsync(Segment segment, CancellationToken cancellationToken)
     {
         var id = segment.Id;
         if (_fullReason is { } reason)
             throw new ArchiveException(HttpStatusCode.InsufficientStorage, reason);
-        if (id.To <= CutoffOf(id.Node))
+        if (id.To <= await ReadCutoffAsync(id.Node, cancellationToken))
             throw new ArchiveException(HttpStatusCode.Conflict, $"{id.Key} is older than the archive's retention period");
         if (FindExceededQuota(segment) is { } limit)
             throw new ArchiveException(HttpStatusCode.InsufficientStorage, $"the history of {id.Node} exceeds its quota of {limit.Name}: {limit.Remedy}");
@@ -71,12 +69,14 @@ internal sealed class ArchiveRetention(IObjectStore store, SegmentCatalog catalo
     /// <exception cref="ArchiveException">The storage can't be listed, or something could not be deleted.</exception>
     public async Task EnforceAsync(CancellationToken cancellationToken)
     {
+        await _clock.SaveAsync(cancellationToken);
+        var cutoff = await ReadCutoffAsync(cancellationToken);
         var (hours, current) = (await catalog.ListHoursAsync(null, null, cancellationToken), SegmentId.HourOf(time.GetUtcNow()));
         await _usage.RefreshAsync(hours, cancellationToken);
 
         var (storage, failures) = (store.ReadStatus(), new List<ArchiveException>());
         var finishedHours = hours.TakeWhile(hour => hour < current).ToList();
-        var expired = finishedHours.TakeWhile(hour => hour < Cutoff).ToList();
+        var expired = finishedHours.TakeWhile(hour => hour < cutoff).ToList();
         var kept = finishedHours[expired.Count..];
         await DeleteAsync(expired, DeleteHourAsync);
         foreach (var node in IsFull() ? _usage.LargeNodes.Where(IsAboveQuota).ToList() : [])
@@ -94,7 +94,7 @@ internal sealed class ArchiveRetention(IObjectStore store, SegmentCatalog catalo
         };
         if (failures is [var first, ..])
             throw first;
-        await index.DeleteBeforeAsync(Cutoff, cancellationToken);
+        await index.DeleteBeforeAsync(await ReadCutoffAsync(cancellationToken), cancellationToken);
 
         bool IsFull() => LimitOf(_usage.Total, storage).Load > 1;
 
@@ -127,9 +127,15 @@ internal sealed class ArchiveRetention(IObjectStore store, SegmentCatalog catalo
     private static Usage UsageOf(Segment segment) =>
         new(segment.Bytes.Length, 1 + Math.Min(segment.Header.AddedTerms.Length + segment.Header.InitialTerms.Length, NodeIndex.MaxSingleEntries), 0);
 
+    private async Task<DateTimeOffset> ReadCutoffAsync(CancellationToken cancellationToken)
+    {
+        var expiredBefore = SegmentId.HourOf((await _clock.ReadAsync(cancellationToken)).Earliest - limits.Age);
+        return new DateTimeOffset(Math.Max(expiredBefore.UtcTicks, Volatile.Read(ref _deletedBeforeTicks)), TimeSpan.Zero);
+    }
+
     private async Task TrimAsync(NodeName node, DateTimeOffset hour, CancellationToken cancellationToken)
     {
-        _trimmedBefore[node] = new[] { CutoffOf(node), hour.AddHours(1) }.Max();
+        _trimmedBefore[node] = new[] { _trimmedBefore.GetValueOrDefault(node), hour.AddHours(1) }.Max();
         await store.DeleteFolderAsync($"{SegmentId.FolderOf(hour)}{node}/", cancellationToken);
         await _usage.MeasureAsync(hour, cancellationToken);
     }

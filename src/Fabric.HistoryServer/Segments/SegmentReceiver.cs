@@ -12,7 +12,7 @@ internal sealed class SegmentReceiver(IObjectStore store, SegmentCatalog catalog
 
     public async Task<UploadPosition> ReadPositionAsync(NodeName node, CancellationToken cancellationToken)
     {
-        var cutoff = retention.CutoffOf(node);
+        var cutoff = await retention.ReadCutoffAsync(node, cancellationToken);
         if (await catalog.FindLastAsync(node, cancellationToken) is not { } id)
             return new UploadPosition(null, cutoff);
         var (exists, last) = await catalog.ReadHeaderAsync(id, cancellationToken);
@@ -32,7 +32,7 @@ internal sealed class SegmentReceiver(IObjectStore store, SegmentCatalog catalog
         var id = segment.Id;
         if (id.To - time.GetUtcNow() > MaxClockSkew)
             throw new ArchiveException(HttpStatusCode.BadRequest, $"the clock of {id.Node} is over {MaxClockSkew.TotalMinutes:0} minutes ahead: synchronize it");
-        retention.EnsureWithinLimits(segment);
+        await retention.EnsureWithinLimitsAsync(segment, cancellationToken);
         if (id.From > id.Series && !await HasPredecessorAsync(id, cancellationToken))
             throw new ArchiveException(HttpStatusCode.Conflict, $"the segment before {id.Key} is not stored, so the upload must begin earlier");
         // Write the index first: an extra entry only costs a read, but a missing one hides the segment from searches.

@@ -17,7 +17,7 @@ internal sealed class JournalMaintenance(
 {
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(1);
 
-    private readonly RetentionClock _clock = new(time);
+    private RetentionClock? _clock;
 
     public void Record(NodeEvent e) =>
         host.Tell(AgentLifecycle.Id(node.Options.NodeName), new AgentLifecycle.Record(e), CorrelationId.None);
@@ -68,6 +68,7 @@ internal sealed class JournalMaintenance(
     public async Task<CompactionReport> CompactAsync(Retention retention, CancellationToken cancellationToken)
     {
         await projection.SaveSnapshotAsync(cancellationToken);
+        _clock ??= RetentionClock.Resume(time, await projection.Journal.ReadExtentAsync(cancellationToken));
         var report = await projection.Journal.CompactAsync(
             retention, projection.SnapshotOrdering, ReferencedTextIds.Of(projection.State), _clock.Read().Earliest, cancellationToken);
         // Events that no snapshot of their stream covers can't be dropped. Start the idle stream's actor, which saves a snapshot when it passivates.

@@ -14,11 +14,12 @@ internal sealed partial class JournalReader
         var retention = ReadMeta("keep_seconds") is > 0 and var seconds
             ? new Retention(TimeSpan.FromSeconds(seconds), ReadMeta("keep_bytes"))
             : null;
+        var extent = ReadExtent();
         return new JournalSummary(
-            Level, ReadExtent(), JournalFile.LogLength(_connection.Path), SizeBytes - UsedBytes,
+            Level, extent, JournalFile.LogLength(_connection.Path), SizeBytes - UsedBytes,
             _connection.Query("SELECT count(*) FROM head WHERE last_sequence_nr > 0"), _connection.Query("SELECT count(*) FROM text"),
             _connection.Query($"SELECT count(*) FROM snapshot WHERE pid NOT IN ({ProjectionIdsSql})"), StateSnapshotPositions(), kinds, days, retention,
-            ReadMeta("compacted_at") is > 0 and var at ? DateTimeOffset.FromUnixTimeMilliseconds(at) : null, OldestUncoveredEvent());
+            extent.CompactedAt, OldestUncoveredEvent());
     }
 
     /// <summary>The journal position of the last append that included the interned text with this id; null if the id is unknown.</summary>

@@ -79,7 +79,10 @@ internal sealed partial class JournalReader : IDisposable
     {
         var first = FirstOrdering;
         return new JournalExtent(first, TimeOf(first), LastOrdering, TimeOf(_connection.Query("SELECT max(ordering) FROM event")),
-            DroppedThrough, SizeBytes);
+            DroppedThrough, SizeBytes)
+        {
+            CompactedAt = ReadMeta("compacted_at") is > 0 and var at ? DateTimeOffset.FromUnixTimeMilliseconds(at) : null,
+        };
     }
 
     public void ReadTexts(IReadOnlyCollection<long> ids, ImmutableDictionary<long, string>.Builder found)

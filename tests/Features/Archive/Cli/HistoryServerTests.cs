@@ -137,7 +137,7 @@ public sealed class HistoryServerTests : IAsyncLifetime
 
         Assert.Contains("refused an upload for an unknown node from 127.0.0.1: the segment is refused: it does not match its checksum", _server.Log);
         Assert.Contains("refused an upload for a from 127.0.0.1: the clock of a is over 5 minutes ahead: synchronize it", _server.Log);
-        Assert.False(Directory.Exists(_server.Storage));
+        Assert.False(Directory.Exists(Path.Combine(_server.Storage, "segments")) || Directory.Exists(Path.Combine(_server.Storage, "index")));
     }
 
     [Fact]

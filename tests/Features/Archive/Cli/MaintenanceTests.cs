@@ -55,6 +55,31 @@ public sealed class MaintenanceTests : IAsyncLifetime
         await _server.UploadAsync(SegmentAt(LastHour.AddHours(-1)));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_server_that_starts_with_a_clock_that_is_ahead_deletes_history_only_after_a_day(bool hasStoredTime)
+    {
+        await _server.UploadAsync(SegmentAt(LastHour));
+        if (!hasStoredTime)
+            await _server.Store.DeleteAsync(["clock"], default);
+        _server.ClockStep = TimeSpan.FromDays(30);
+        var catalog = _server.Get<SegmentCatalog>();
+        await NewRetention().EnforceAsync(default);
+        await _server.Store.PutAsync(SegmentAt(_server.GetUtcNow()).Id.Key, [], default);
+
+        var restarted = NewRetention();
+        await restarted.EnforceAsync(default);
+        Assert.Single(await catalog.ListHourAsync(s_node, LastHour, default));
+        Assert.True(await restarted.ReadCutoffAsync(s_node, default) < LastHour);
+
+        _server.Now += TimeSpan.FromDays(1);
+        await restarted.EnforceAsync(default);
+        Assert.Empty(await catalog.ListHourAsync(s_node, LastHour, default));
+
+        ArchiveRetention NewRetention() => new(_server.Store, catalog, _server.Get<NodeIndex>(), new Actors.Retention(TimeSpan.FromDays(7), 1 << 20), _server);
+    }
+
     [Fact]
     public async Task The_size_limit_holds_when_nothing_can_be_deleted_and_one_such_hour_does_not_block_the_others()
     {

@@ -51,23 +51,28 @@ public sealed class ServiceJournalTests : IDisposable
         Assert.Contains(path, fault.Message, StringComparison.Ordinal);
     }
 
-    [Fact]
+    [Theory]
+    [InlineData(0)]
+    [InlineData(2)]
     [Trait("Tier", "release")]
-    public async Task A_clock_step_expires_no_history()
+    public async Task A_clock_step_expires_no_history(int restarts)
     {
         var time = new PassingTime();
         var (path, state) = (Path.Combine(_directory, ServiceHistory.Name), ServiceState.Empty.With(ServiceScope.Pods, hasSynced: true));
-        await ServiceNode.WithJournalAsync(SqliteNodeJournal.Open(path), ServiceNode.Options, time, async journal =>
+        for (var run = 0; run <= restarts; run++)
         {
-            Assert.Null(await journal.WriteAsync(state, "synced", default));
-            time.Offset = TimeSpan.FromDays(30);
-            // Enough for a snapshot, after which the journal is compacted.
-            for (var step = 1; step <= 30; step++)
+            await ServiceNode.WithJournalAsync(SqliteNodeJournal.Open(path), ServiceNode.Options, time, async journal =>
             {
-                state = state.With([.. Enumerable.Range(1, 1000).Select(id => Frontend((uint)id, step))], []);
-                Assert.Null(await journal.WriteAsync(state, "EndpointSlices changed", default));
-            }
-        });
+                Assert.Null(await journal.WriteAsync(state, "synced", default));
+                time.Offset = TimeSpan.FromDays(30);
+                // Enough for a snapshot, after which the journal is compacted.
+                for (var step = 1; step <= 30 && (restarts == 0 || run > 0); step++)
+                {
+                    state = state.With([.. Enumerable.Range(1, 1000).Select(id => Frontend((uint)id, step))], []);
+                    Assert.Null(await journal.WriteAsync(state, "EndpointSlices changed", default));
+                }
+            });
+        }
 
         await using var file = SqliteNodeJournal.Open(path);
         var summary = await file.SummarizeAsync(default);
