@@ -17,10 +17,13 @@ internal sealed class ConnectionSums(NodeName node, TimeProvider time)
     /// <summary>Leaves a quarter of a source's share to its connections, which matter more than their outcomes.</summary>
     private const double DetailsPart = 0.6;
 
+    /// <summary>A loss between more addresses counts for all namespaces.</summary>
+    private const int MaxLostRoutes = 256;
+
     private readonly SourceShares _shares = new(MaxKeys);
     private readonly ExternalAddresses _external = new(), _externalOfHost = new();
     private readonly Dictionary<(TrafficLossKind, TrafficLossCause), TrafficLoss> _losses = [];
-    private Dictionary<ConnectionKey, ConnectionSum> _sums = [];
+    private Dictionary<ConnectionKey, ConnectionSum> _sums = [], _lostRoutes = [];
 
     /// <summary>The default network's conntrack zone. The addresses of virtual networks are never external.</summary>
     public int DefaultZone { get; set; }
@@ -41,8 +44,23 @@ internal sealed class ConnectionSums(NodeName node, TimeProvider time)
     public void Add(ConnectionKey key, TrafficCounts counts, DateTimeOffset at)
     {
         if (!TryAdd(key, counts, at, null, part: 1))
-            RecordLoss(TrafficLossKind.Flows, Math.Max(1, counts.Connections));
+            RecordLostFlow(key, counts);
     }
+
+    /// <summary>Notes connections for which there is no room. Their addresses in the cluster are kept, to tell whose they were.</summary>
+    public void RecordLostFlow(ConnectionKey key, TrafficCounts counts)
+    {
+        var (count, now) = (Math.Max(1, counts.Connections), time.GetUtcNow());
+        var route = RouteOf(key);
+        if (_lostRoutes.TryGetValue(route, out var earlier))
+            _lostRoutes[route] = earlier with { Last = now, Counts = new TrafficCounts(earlier.Counts.Connections + count) };
+        else if (_lostRoutes.Count < MaxLostRoutes)
+            _lostRoutes[route] = new ConnectionSum(now, now, new TrafficCounts(count));
+        else
+            RecordLoss(TrafficLossKind.Flows, count);
+    }
+
+    public Dictionary<ConnectionKey, ConnectionSum> TakeLostRoutes() => Interlocked.Exchange(ref _lostRoutes, []);
 
     /// <summary>Notes a loss: traffic that is missing from the flow records, or only estimated.</summary>
     /// <param name="since">The beginning of the loss; null if it is now.</param>
@@ -80,6 +98,14 @@ internal sealed class ConnectionSums(NodeName node, TimeProvider time)
         sum = new ConnectionSum(isKnown && sum.First < at ? sum.First : at, sum.Last > at ? sum.Last : at, sum.Counts.PlusConcurrent(counts),
             TcpStatistics.Sum(sum.Tcp, statistics));
         return true;
+    }
+
+    /// <summary>Without the target's port, and without external addresses.</summary>
+    private ConnectionKey RouteOf(ConnectionKey key)
+    {
+        return new ConnectionKey(key.Zone, key.Protocol, Keep(key.Source), Keep(key.Target), 0) { OriginalTarget = key.OriginalTarget };
+
+        IpAddress Keep(IpAddress address) => !IsOfDefaultNetwork(key) || IsInternal(address) ? address : SourceShares.External;
     }
 
     private bool IsOfDefaultNetwork(in ConnectionKey key) => key.Zone == DefaultZone || key.Zone is 0 or ServiceLayout.ServiceZone;

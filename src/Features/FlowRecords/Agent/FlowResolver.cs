@@ -87,6 +87,16 @@ internal sealed class FlowResolver(NodeName node, ImmutableArray<Cidr> notMasque
             : null;
     }
 
+    /// <summary>Names only the ends and the Service of connections that were not recorded.</summary>
+    public TrafficRecord Outline(ConnectionKey key, ConnectionSum sum)
+    {
+        var isDefault = key.Zone == _snapshot.State.Bridge.Configured?.ConntrackZone || key.Zone is 0 or ServiceLayout.ServiceZone;
+        var (from, to) = isDefault ? (null, null) : (NetworkOf(key.Zone, key.Source), NetworkOf(key.Zone, key.Target));
+        var service = key.OriginalTarget is var (address, port) ? _frontends.Find(address, key.Protocol, port) : null;
+        var flow = new TrafficFlow(Find(from, key.Source), Find(to, key.Target), key.Protocol, key.Port) { Network = to, Service = service };
+        return new TrafficRecord(sum.First, sum.Last, node, _snapshot.State.Ordering, flow, sum.Counts);
+    }
+
     public void RemoveExpired(DateTimeOffset now)
     {
         RemoveOld(_translatedByHost);

@@ -50,6 +50,9 @@ internal sealed class TrafficRecorder : IAgentPart, IStatusSource, IConnectionRe
     /// <summary>Above this many conntrack events in one read, the next read comes sooner, before the socket's buffer fills.</summary>
     private const int BusyEvents = 200;
 
+    /// <summary>Losses are never evicted, so one write stores only a few.</summary>
+    private const int MaxLossScopes = 8;
+
     private static readonly TimeSpan s_idleInterval = TimeSpan.FromSeconds(1), s_busyInterval = TimeSpan.FromMilliseconds(200),
         s_flushInterval = TimeSpan.FromSeconds(10);
 
@@ -113,7 +116,8 @@ internal sealed class TrafficRecorder : IAgentPart, IStatusSource, IConnectionRe
             while (true)
             {
                 var events = await StepAsync(isQuery: false, cancellationToken);
-                await Task.Delay(events > BusyEvents ? s_busyInterval : s_idleInterval, _time, cancellationToken);
+                var interval = events > BusyEvents ? s_busyInterval : s_idleInterval;
+                await (_store.NeedsTrimming ? TrimAsync(interval, cancellationToken) : Task.Delay(interval, _time, cancellationToken));
             }
         }
         finally
@@ -208,6 +212,24 @@ internal sealed class TrafficRecorder : IAgentPart, IStatusSource, IConnectionRe
         }
     }
 
+    /// <summary>Makes room in the file until the next step is due. A query need not wait that long.</summary>
+    private async Task TrimAsync(TimeSpan duration, CancellationToken cancellationToken)
+    {
+        var start = _time.GetTimestamp();
+        while (_store.NeedsTrimming && _time.GetElapsedTime(start) < duration)
+        {
+            await _lock.WaitAsync(cancellationToken);
+            try
+            {
+                await Task.Run(_store.Trim, CancellationToken.None);
+            }
+            finally
+            {
+                _lock.Release();
+            }
+        }
+    }
+
     private void CountLookupFailures()
     {
         foreach (var failure in _lookups.TakeConfirmed(_time.GetUtcNow()))
@@ -234,8 +256,28 @@ internal sealed class TrafficRecorder : IAgentPart, IStatusSource, IConnectionRe
             if (_pending.TryGetValue(key, out var earlier) || _pendingShares.TryTake(source))
                 _pending[key] = earlier?.Plus(record) ?? record;
             else
-                _sums.RecordLoss(TrafficLossKind.Flows, Math.Max(1, record.Counts.Connections));
+                RecordLoss(record, snapshot.State);
         }
+    }
+
+    private void RecordLoss(TrafficRecord record, NodeState state)
+    {
+        var flow = record.Flow;
+        var zone = flow.Network is { } network ? state.Networks[network].ConntrackZone : _sums.DefaultZone;
+        var key = new ConnectionKey((ushort)zone, flow.Protocol, flow.Source.Address, flow.Target.Address, flow.Port);
+        _sums.RecordLostFlow(flow.Service is { Address: { } address } service ? key with { OriginalTarget = (address, service.Port) } : key, record.Counts);
+    }
+
+    private async Task<TrafficLoss[]> TakeLossesAsync(CancellationToken cancellationToken)
+    {
+        TrafficRecord[] routes = [.. _sums.TakeLostRoutes().Select(lost => _resolver.Outline(lost.Key, lost.Value))];
+        var byScope = (await _namer.ResolveNamesAsync(_node, routes, cancellationToken))
+            .Select(route => new TrafficLoss(_node, TrafficLossKind.Flows, route.First, route.Last, route.Counts.Connections)
+            {
+                Scope = LossScope.Of(FlowNamespaces.Of(route.Flow)),
+            })
+            .GroupBy(loss => loss.Scope, (_, same) => same.Aggregate((a, b) => a.Plus(b))).ToList();
+        return [.. _sums.TakeLosses(), .. byScope.Count > MaxLossScopes ? [byScope.Aggregate((a, b) => a.Plus(b))] : byScope];
     }
 
     private async Task FlushAsync(bool isLast, CancellationToken cancellationToken)
@@ -246,7 +288,7 @@ internal sealed class TrafficRecorder : IAgentPart, IStatusSource, IConnectionRe
         var pending = _pending.Values.Select(_resolver.WithoutTranslated).OfType<TrafficRecord>()
             .ToLookup(record => isLast || record.Flow.HasEndpoint || record.Flow.Verdict == TrafficVerdict.Denied
                 || (now - record.First).Duration() > 2 * s_idleInterval);
-        var (records, losses) = (await _namer.ResolveNamesAsync(_node, [.. pending[true]], cancellationToken), _sums.TakeLosses());
+        var (records, losses) = (await _namer.ResolveNamesAsync(_node, [.. pending[true]], cancellationToken), await TakeLossesAsync(cancellationToken));
         _pending = pending[false].GroupBy(record => record.Flow).ToDictionary(flow => (flow.Key, false), flow => flow.Aggregate((a, b) => a.Plus(b)));
         _pendingShares.Clear();
         foreach (var listener in _listeners)

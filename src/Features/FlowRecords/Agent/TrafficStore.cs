@@ -25,6 +25,9 @@ internal sealed class TrafficStore(string path, NodeName node, Retention retenti
     /// <summary>Why the last write failed; null if it did not.</summary>
     public string? Fault { get; private set; }
 
+    /// <summary>Whether <see cref="Trim"/> has work to do.</summary>
+    public bool NeedsTrimming { get; private set; }
+
     /// <summary>Set for a while after the earlier records were lost.</summary>
     public string? Warning => _replacedAt is { } at && time.GetElapsedTime(at) < s_warningTime
         ? $"{path} was damaged, emptied or deleted, and the earlier records are lost: check the node's disk" : null;
@@ -60,10 +63,23 @@ internal sealed class TrafficStore(string path, NodeName node, Retention retenti
         _unstoredLosses = Fault is null ? [] : [.. allLosses.GroupBy(loss => (loss.Kind, loss.Cause), (_, same) => same.Aggregate((a, b) => a.Plus(b)))];
     }
 
+    /// <summary>Does one short step of keeping the file within its limits.</summary>
+    public void Trim()
+    {
+        try
+        {
+            NeedsTrimming = NeedsTrimming && _writer!.Trim(retention, _clock!.Read());
+        }
+        catch (JournalException e)
+        {
+            Fail(e);
+        }
+    }
+
     public void Dispose()
     {
         _writer?.Dispose();
-        _writer = null;
+        (_writer, NeedsTrimming) = (null, false);
     }
 
     private JournalException? TryWrite(IReadOnlyCollection<TrafficRecord> records, TrafficLoss[] losses, IReadOnlyCollection<RecordedPod> pods)
@@ -72,7 +88,7 @@ internal sealed class TrafficStore(string path, NodeName node, Retention retenti
         {
             var writer = _writer ?? Open();
             var now = (_clock ??= new RetentionClock(time, writer.TrustedTime)).Read();
-            writer.Trim(retention, now);
+            NeedsTrimming = writer.Trim(retention, now);
             writer.Write(records, [.. losses, .. FindDowntime(writer, now.Wall)], now.Wall, pods);
             (_writtenAt, Fault) = (time.GetTimestamp(), null);
             writer.Settle(node, now);

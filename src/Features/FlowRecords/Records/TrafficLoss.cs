@@ -11,6 +11,10 @@ public sealed record TrafficLoss(NodeName Node, TrafficLossKind Kind, DateTimeOf
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public TrafficLossCause Cause { get; init; }
 
+    /// <summary>It stays on the node, because it would tell a team about other namespaces.</summary>
+    [JsonIgnore]
+    public LossScope Scope { get; init; }
+
     /// <summary>False if only counts, or only attempts that were denied or failed, are missing.</summary>
     [JsonIgnore]
     public bool MayHideConnections => Kind != TrafficLossKind.Denied && Cause != TrafficLossCause.PortReuse;
@@ -19,6 +23,7 @@ public sealed record TrafficLoss(NodeName Node, TrafficLossKind Kind, DateTimeOf
     {
         First = other.First < First ? other.First : First, Last = other.Last > Last ? other.Last : Last,
         Count = Kind == TrafficLossKind.Sampled ? Math.Max(Count, other.Count) : Count + other.Count,
+        Scope = Scope == other.Scope ? Scope : LossScope.Any,
     };
 
     public string Description => $"{Node} " + Cause switch

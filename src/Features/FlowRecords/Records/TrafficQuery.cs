@@ -21,6 +21,9 @@ public sealed record TrafficQuery(DateTimeOffset Since, DateTimeOffset? Until, T
     /// <summary>The same for a flow's sums. It is checked first, and saves decoding the flow.</summary>
     public Func<TrafficCounts, TrafficOutcomes, bool>? WhereSums { get; init; }
 
+    /// <summary>The same for losses.</summary>
+    public Predicate<LossScope>? WhereLoss { get; init; }
+
     /// <summary>Whether to fill in <see cref="TrafficResult.Denials"/>.</summary>
     public bool IncludeDenials { get; init; }
 

@@ -26,7 +26,9 @@ public static class TrafficCopy
                 CopyNumericRows(
                     from, to, $"{table.Name} WHERE start >= {hour}", table.Columns, (column, value) => column == 2 ? ids.GetValueOrDefault(value) : value);
             }
-            CopyNumericRows(from, to, $"note WHERE start >= {hour}", 5, (_, value) => value);
+            // The hash of a loss's namespace could confirm a guess of the redacted name.
+            var kind = $"kind % {TrafficNotes.ScopeFactor}";
+            CopyNumericRows(from, to, $"note WHERE start >= {hour} GROUP BY 1, 2", 5, (_, value) => value, $"start, {kind}, min(first), max(last), sum(count)");
             to.Execute("DELETE FROM meta");
             CopyNumericRows(from, to, "meta", 2, (_, value) => value);
             to.Execute("COMMIT");
@@ -73,9 +75,9 @@ public static class TrafficCopy
     }
 
     /// <param name="rows">A table's name, and the condition.</param>
-    private static void CopyNumericRows(SqliteConnection from, SqliteConnection to, string rows, int columns, Func<int, long, long> map)
+    private static void CopyNumericRows(SqliteConnection from, SqliteConnection to, string rows, int columns, Func<int, long, long> map, string values = "*")
     {
-        using SqliteStatement select = from.PrepareOnce($"SELECT * FROM {rows}"),
+        using SqliteStatement select = from.PrepareOnce($"SELECT {values} FROM {rows}"),
             insert = to.PrepareOnce($"INSERT OR IGNORE INTO {rows.Split(' ')[0]} VALUES({string.Join(", ", Enumerable.Repeat('?', columns))})");
         while (select.Step())
         {

@@ -39,7 +39,7 @@ public static class TrafficReader
                 records.Add(sum.ToRecord(node, found));
             flow.Reset();
         }
-        var (losses, denials) = TrafficNotes.Read(connection, node, since, until);
+        var (losses, denials) = TrafficNotes.Read(connection, node, since, until, query.WhereLoss);
         return new TrafficResult(node, records.ToImmutable(), omitted, losses, query.IncludeDenials ? denials : []);
     }
 

@@ -13,6 +13,7 @@ public sealed class TrafficWriter : IDisposable
     private readonly SqliteConnection _connection;
     private readonly SqliteStatement _flow, _total, _outcome, _tcp, _pod, _recorded;
     private readonly TrafficNotes _notes;
+    private readonly TrafficTrimmer _trimmer;
     private readonly LaterSuccesses _laterSuccesses = new();
 
     private TrafficWriter(SqliteConnection connection)
@@ -29,6 +30,7 @@ public sealed class TrafficWriter : IDisposable
             """);
         _tcp = connection.Prepare(TcpTable.Add);
         _notes = new TrafficNotes(connection);
+        _trimmer = new TrafficTrimmer(connection, _notes);
         _pod = connection.Prepare("INSERT INTO pod VALUES(?1, ?2, ?3, ?4) ON CONFLICT DO UPDATE SET first = min(first, ?2), last = ?3, json = ?4");
         _recorded = connection.Prepare("UPDATE meta SET recorded_until = ?1");
     }
@@ -41,8 +43,6 @@ public sealed class TrafficWriter : IDisposable
 
     /// <summary>Whether the file was deleted or replaced since it was opened.</summary>
     public bool HasMoved => _connection.HasMoved;
-
-    private long UsedBytes => (_connection.Query("PRAGMA page_count") - _connection.Query("PRAGMA freelist_count")) * _connection.Query("PRAGMA page_size");
 
     public static TrafficWriter Open(string path)
     {
@@ -74,20 +74,8 @@ public sealed class TrafficWriter : IDisposable
     });
 
     /// <summary>Deletes expired records. If the file is still too large, it deletes the oldest minutes, and only then the largest clients' sums.</summary>
-    public void Trim(Retention retention, RetentionTime now)
-    {
-        var cutoff = Floor(now.Earliest.ToUnixTimeSeconds() - (long)retention.Age.TotalSeconds, Hour);
-        if (OldestBucket(Hour) < cutoff || _connection.Query("SELECT min(start) FROM note") is > 0 and var note && note < cutoff
-            || _connection.Query("SELECT min(last) FROM pod") is > 0 and var pod && pod < cutoff * 1000)
-            DeleteBefore(cutoff, includeHours: true);
-        var thisHour = Floor(now.Wall.ToUnixTimeSeconds(), Hour);
-        while (UsedBytes > retention.SizeBytes && OldestBucket(Minute) is { } minute && minute < thisHour)
-            DeleteBefore(Floor(minute, Hour) + Hour, includeHours: false);
-        TrafficEviction? eviction = null;
-        while (UsedBytes > retention.SizeBytes && (eviction ??= new TrafficEviction(_connection, _notes)).EvictRound())
-        {
-        }
-    }
+    /// <returns>Whether it must be called again. One call does a bounded part of the work.</returns>
+    public bool Trim(Retention retention, RetentionTime now) => _trimmer.Step(retention, now);
 
     /// <summary>Stores the trusted time, and moves what was recorded while the clock was ahead to the present, out of later queries.</summary>
     public void Settle(NodeName node, RetentionTime now)
@@ -98,6 +86,7 @@ public sealed class TrafficWriter : IDisposable
         // If the clock is behind, the later records are right.
         if (newest < future || now.Wall < now.Trusted)
             return;
+        _trimmer.Cancel();
         var query = new TrafficQuery(DateTimeOffset.FromUnixTimeSeconds(future), null, TrafficFilter.All) { Limit = int.MaxValue };
         var misdated = TrafficReader.Read(_connection.Path, node, query, CancellationToken.None);
         _connection.InWriteTransaction(() =>
@@ -143,7 +132,7 @@ public sealed class TrafficWriter : IDisposable
         records.ForEach(_laterSuccesses.Observe);
         records.ForEach(Add);
         foreach (var loss in losses)
-            _notes.Add(loss.Kind, loss.Cause, loss.First, loss.Last, loss.Count);
+            _notes.Add(loss.Kind, loss.Cause, loss.Scope, loss.First, loss.Last, loss.Count);
     }
 
     private void Add(TrafficRecord record)
@@ -168,35 +157,5 @@ public sealed class TrafficWriter : IDisposable
         }
         if (record.Flow.Verdict == TrafficVerdict.Denied)
             _notes.AddDenials(record);
-    }
-
-    private long? OldestBucket(long width)
-    {
-        using var select = _connection.PrepareOnce("SELECT min(start) FROM total WHERE width = ?1");
-        return select.Bind(1, width).Scalar();
-    }
-
-    private void DeleteBefore(long hour, bool includeHours)
-    {
-        _connection.InWriteTransaction(() =>
-        {
-            foreach (var table in TrafficTable.OfFlows)
-                Run($"DELETE FROM {table.Name} WHERE width = {Minute} AND start < ?1");
-            Run("UPDATE meta SET minutes_from = max(minutes_from, ?1)");
-            if (!includeHours)
-                return;
-            foreach (var table in TrafficTable.OfFlows)
-                Run($"DELETE FROM {table.Name} WHERE width = {Hour} AND start < ?1");
-            Run("DELETE FROM flow WHERE hour < ?1");
-            Run("DELETE FROM pod WHERE last < ?1 * 1000");
-            Run("DELETE FROM note WHERE start < ?1");
-        });
-        _connection.Execute("PRAGMA incremental_vacuum");
-
-        void Run(string sql)
-        {
-            using var statement = _connection.PrepareOnce(sql);
-            statement.Bind(1, hour).Run();
-        }
     }
 }

@@ -15,24 +15,18 @@ public sealed record RequestQuery(DateTimeOffset Since, ImmutableHashSet<string>
 
     public static ImmutableArray<string> Parameters { get; } = ["since", "in", "by", "limit"];
 
-    /// <summary>Whether a flow may concern one of the namespaces. Only its own node may know a remote pod's namespace.</summary>
-    public bool Includes(TrafficFlow flow) => Namespaces is not { } wanted || flow.Source.IsUnnamed || flow.Target.IsUnnamed
-        || flow.Source.Namespace is { } source && wanted.Contains(source) || flow.Target.Namespace is { } target && wanted.Contains(target)
-        || flow.Service is { } service && (service.Name is null || wanted.Contains(service.Name.Split('/')[0]))
-        || flow.Target.Domains.Select(ServiceDomain.Parse).Any(named => named is not null && wanted.Contains(named.Namespace!));
+    /// <summary>Whether a flow may concern one of the namespaces.</summary>
+    public bool Includes(TrafficFlow flow) => Namespaces is null || FlowNamespaces.Of(flow)?.Any(Namespaces.Contains) != false;
 
     public string ToPath() => $"{WhatIfPaths.Requests}?since={Rfc3339TimeConverter.Text(Since)}&limit={Limit}{(IsByWorkload ? "&by=workload" : "")}"
         + (Namespaces is not { Count: <= MaxNamespaces } ? "" : string.Concat(Namespaces.Order(StringComparer.Ordinal).DefaultIfEmpty("-")
             .Select(ns => $"&in={Uri.EscapeDataString(ns)}")));
 }
 
-/// <summary>The DNS names of Services (Kubernetes, "DNS for Services and Pods").</summary>
+/// <summary>The DNS names of Services.</summary>
 public static class ServiceDomain
 {
-    /// <returns>The Service of <c>[POD.]SERVICE.NAMESPACE.svc.DOMAIN</c>; null for any other name.</returns>
-    public static ObjectId? Parse(string domain)
-    {
-        var labels = domain.Split('.');
-        return Array.LastIndexOf(labels, "svc") is >= 2 and var at ? new ObjectId(EvaluatedKind.Service, labels[at - 1], labels[at - 2]) : null;
-    }
+    /// <inheritdoc cref="FlowNamespaces.ServiceNamed"/>
+    public static ObjectId? Parse(string domain) =>
+        FlowNamespaces.ServiceNamed(domain) is var (ns, name) ? new ObjectId(EvaluatedKind.Service, ns, name) : null;
 }

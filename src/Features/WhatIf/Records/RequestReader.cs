@@ -19,6 +19,7 @@ public static class RequestReader
         {
             Limit = TrafficQuery.MaxLimit, Where = flow => IsWanted(flow, query),
             WhereSums = (counts, outcomes) => !(query.IsByWorkload && NeverSucceeded(counts, outcomes)),
+            WhereLoss = query.Namespaces is { } namespaces ? LossScope.Involving(namespaces) : null,
         };
         var traffic = TrafficReader.Read(path, node, wanted, cancellationToken);
         var (pods, start) = TrafficReader.ReadPods(path, query.Since);

@@ -127,8 +127,7 @@ public sealed class TrafficFileTests : IDisposable
     public void Records_are_deleted_by_age()
     {
         Write([Record(Direct, 1), Record(Direct, 2, at: Noon.AddDays(2))]);
-        using (var writer = TrafficWriter.Open(File))
-            writer.Trim(new Retention(TimeSpan.FromDays(1), long.MaxValue), new RetentionTime(Noon.AddDays(2), Noon.AddDays(2)));
+        Trim(new Retention(TimeSpan.FromDays(1), long.MaxValue), new RetentionTime(Noon.AddDays(2), Noon.AddDays(2)));
         Assert.Equal(2, Assert.Single(Read(Noon).Records).Counts.Connections);
     }
 
@@ -139,8 +138,7 @@ public sealed class TrafficFileTests : IDisposable
         Write([.. from minute in Enumerable.Range(0, 600) from port in Enumerable.Range(1, 100)
             select Record(Direct with { Port = (ushort)port }, at: Noon.AddMinutes(minute))]);
         Assert.True(new FileInfo(File).Length > 2 * Limit);
-        using (var writer = TrafficWriter.Open(File))
-            writer.Trim(new Retention(TimeSpan.FromDays(7), Limit), new RetentionTime(Noon.AddMinutes(599), Noon.AddMinutes(599)));
+        Trim(new Retention(TimeSpan.FromDays(7), Limit), new RetentionTime(Noon.AddMinutes(599), Noon.AddMinutes(599)));
 
         Assert.InRange(new FileInfo(File).Length, Limit / 4, Limit);
         Assert.Equal(60_000, Read(Noon).Records.Sum(r => r.Counts.Connections));
@@ -191,6 +189,14 @@ public sealed class TrafficFileTests : IDisposable
 
         Assert.Equal([Direct with { Service = Service }, onItsNode.Flow],
             TrafficEndpointCorrector.Correct([pickedUpAtReply, sent, onItsNode]).Select(r => r.Flow));
+    }
+
+    private void Trim(Retention retention, RetentionTime now)
+    {
+        using var writer = TrafficWriter.Open(File);
+        while (writer.Trim(retention, now))
+        {
+        }
     }
 
     private void Write(TrafficRecord[] records)

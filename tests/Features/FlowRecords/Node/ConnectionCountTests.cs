@@ -39,7 +39,7 @@ public sealed class ConnectionCountTests
     {
         for (var port = 1; port <= 20_000; port++)
             _sums.Add(new ConnectionKey(0, 6, Web.Address, Db.Address, (ushort)port), new TrafficCounts(1), Noon);
-        Assert.Equal(new TrafficLoss(A, TrafficLossKind.Flows, Noon, Noon, 20_000 - ConnectionSums.MaxKeys), Assert.Single(_sums.TakeLosses()));
+        Assert.Equal(new ConnectionSum(Noon, Noon, new TrafficCounts(20_000 - ConnectionSums.MaxKeys)), Assert.Single(_sums.TakeLostRoutes()).Value);
     }
 
     [Fact]

@@ -34,6 +34,25 @@ public sealed class FlowNameTests
             default)).Select(record => record.Flow.Target.Pod);
     }
 
+    [Theory]
+    [InlineData("198.51.100.7", false)]
+    [InlineData("10.244.1.99", true)]
+    public void Connections_without_room_are_lost_only_for_their_namespaces_if_those_are_known(string target, bool isUnknown)
+    {
+        var bridge = PolicyStates.BridgeOf(PipelineExample.Network);
+        var sums = new ConnectionSums(A, new FakeTimeProvider(Noon)) { DefaultZone = bridge.ConntrackZone, InternalCidrs = bridge.ClusterCidrs };
+        foreach (var port in Enumerable.Range(1, 20_000))
+            sums.Add(new((ushort)bridge.ConntrackZone, PortRange.Tcp, Web.Address, IpAddress.Parse(target), (ushort)port), new TrafficCounts(1), Noon);
+        var pods = ImmutableDictionary<(NetworkName?, IpAddress), TrafficEnd>.Empty.Add((null, Web.Address), Web);
+        var resolver = new FlowResolver(A, []);
+        var state = PolicyStates.Of(bridge) with { Agent = new NodeEvent.AgentStarted(A, "uid", 1, "1", "boot", NewBoot: false) };
+        Assert.NotEmpty(resolver.Resolve(sums.Drain(), new NodeSnapshot(state, pods, AuditedPolicies.None)));
+
+        var (key, sum) = Assert.Single(sums.TakeLostRoutes());
+
+        Assert.Equal(isUnknown ? null : Web.Namespace, FlowNamespaces.Of(resolver.Outline(key, sum).Flow)?.Single());
+    }
+
     [Fact]
     public void A_client_that_kube_proxy_masquerades_is_recorded_once_and_with_its_own_address()
     {

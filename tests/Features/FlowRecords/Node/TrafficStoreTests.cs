@@ -55,6 +55,46 @@ public sealed class TrafficStoreTests : IDisposable
     }
 
     [Fact]
+    public void Room_is_made_in_bounded_steps_and_what_is_written_between_them_stays()
+    {
+        var scan = Direct with { Source = Pod("scanner-1", "10.244.1.9", A, "tenant") };
+        _store.Write([.. Enumerable.Range(1, 12_000).Select(port => Record(scan with { Port = (ushort)port }, at: Now))], [], isLast: false);
+        _time.Passed += TimeSpan.FromHours(1);
+
+        var (steps, deleted, onlyLosses) = (0, 0L, new TrafficQuery(Noon, null, TrafficFilter.All) { Limit = 0 });
+        do
+        {
+            steps++;
+            _store.Write([Record(Direct with { Port = (ushort)steps }, at: Now), Record(scan with { Port = (ushort)steps }, at: Now)], [], isLast: false);
+            var lost = TrafficReader.Read(_store.Path, A, onlyLosses, default).Losses.Sum(loss => loss.Count);
+            Assert.InRange(lost - deleted, 0, 2 * TrafficTrimmer.RowsPerStep);
+            deleted = lost;
+        }
+        while (_store.NeedsTrimming);
+
+        var all = Read(Noon);
+        Assert.Equal(steps + 1, all.Records.Count(record => record.Flow.Source == Direct.Source));
+        Assert.Equal(12_001 + 2 * steps, all.Records.Sum(record => record.Counts.Connections) + deleted);
+        Assert.InRange(all.Records.Length, 500, 3000);
+    }
+
+    [Fact]
+    public void A_loss_counts_only_for_changes_in_the_namespaces_of_the_lost_connections()
+    {
+        var scan = new TrafficFlow(Pod("scanner-1", "10.244.1.9", A, "tenant"), Pod("vault-0", "10.244.2.7", B, "bank"), PortRange.Tcp, 1);
+        Fill(port => Record(scan with { Port = (ushort)port }, at: Now));
+
+        Assert.Equal((1, 1, 0, 1), (LossesIn(["tenant"]), LossesIn(["bank"]), LossesIn([Direct.Source.Namespace!]), LossesIn(null)));
+
+        var copy = Path.Combine(_folder.FullName, "copy.db");
+        TrafficCopy.Write(_store.Path, copy, Noon, null);
+        Assert.Equal(Read(Noon).Losses.Single(), TrafficReader.Read(copy, A, new TrafficQuery(Noon, null, TrafficFilter.All), default).Losses.Single());
+
+        int LossesIn(ImmutableHashSet<string>? namespaces) => Fabric.WhatIf.RequestReader
+            .Read(_store.Path, A, new Fabric.WhatIf.RequestQuery(Noon, namespaces, true, 10), Now, _ => false, null, default).Losses.Length;
+    }
+
+    [Fact]
     public void Many_small_workloads_take_the_share_of_their_namespace()
     {
         Pass(TimeSpan.FromHours(3));
@@ -214,7 +254,12 @@ public sealed class TrafficStoreTests : IDisposable
         Write();
     }
 
-    private void Write(params TrafficFlow[] flows) => _store.Write([.. flows.Select(flow => Record(flow, at: Now))], [], isLast: true);
+    private void Write(params TrafficFlow[] flows)
+    {
+        _store.Write([.. flows.Select(flow => Record(flow, at: Now))], [], isLast: true);
+        while (_store.NeedsTrimming)
+            _store.Trim();
+    }
 
     private TrafficResult Read(DateTimeOffset since) => TrafficReader.Read(_store.Path, A, new TrafficQuery(since, null, TrafficFilter.All), default);
 }
