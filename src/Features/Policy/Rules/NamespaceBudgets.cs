@@ -15,7 +15,7 @@ internal sealed class NamespaceBudgets(RuleSets sets, PolicyPods pods)
     private const int RuleEntries = 10;
 
     /// <summary>Further members of a selector are free. Otherwise a growing cluster, or another namespace, could use up a namespace's budget.</summary>
-    private const int MaxSelectorEntries = 250;
+    public const int MaxSelectorEntries = 250;
 
     private readonly Dictionary<string, Usage> _usage = new(StringComparer.Ordinal);
     private readonly HashSet<string> _outdated = new(StringComparer.Ordinal);

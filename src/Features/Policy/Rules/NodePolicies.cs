@@ -12,6 +12,9 @@ namespace Fabric.Policy;
 /// </remarks>
 public sealed class NodePolicies
 {
+    /// <inheritdoc cref="NamespaceBudgets.MaxSelectorEntries"/>
+    public const int MaxChargedMembers = NamespaceBudgets.MaxSelectorEntries;
+
     private readonly Dictionary<PolicyRef, NodePolicy> _policies = [];
     private readonly ScopeIndex<NodePolicy> _bySubject = new();
     private readonly PriorityAllocator _priorities = new();
@@ -37,6 +40,16 @@ public sealed class NodePolicies
 
     /// <summary>The followed sets whose members have not arrived yet. They match no peer, unless the journal has members for them.</summary>
     public ImmutableArray<PeerSelector> PendingSelectors => [.. UpToDateRules().Sets.PendingSelectors];
+
+    /// <summary>For a prediction, whose pods are those of several nodes: whether a policy is over budget on a pod's node.</summary>
+    public Func<PodInfo, PolicyRef, bool>? IsOverBudgetFor { get; init; }
+
+    /// <summary>Whether a policy exceeds its namespace's budget with the pods that are set.</summary>
+    public bool IsOverBudget(PolicyRef policy)
+    {
+        UpToDateRules();
+        return _budgets.IsOverBudget(policy);
+    }
 
     /// <summary>Adds or replaces a policy.</summary>
     public void Set(PolicyDefinition policy)
@@ -247,7 +260,7 @@ public sealed class NodePolicies
             var rules = networks.Find(n => n.Network == network);
             if (rules is null)
                 networks.Add(rules = new PodRules(entry.Namespace, entry.Name, network) { LogsDrops = _loggedNamespaces.Contains(entry.Namespace) });
-            rules.Add(policy, pod, _budgets.IsOverBudget(policy.Definition.Ref));
+            rules.Add(policy, pod, IsOverBudgetFor?.Invoke(pod, policy.Definition.Ref) ?? _budgets.IsOverBudget(policy.Definition.Ref));
         }
         return networks.Where(n => !n.IsEmpty);
     }

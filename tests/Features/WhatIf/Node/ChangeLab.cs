@@ -29,6 +29,8 @@ internal sealed class ChangeLab(bool isV6 = false) : IClusterRecords
 
     public ServiceScope Proxy { get; set; }
 
+    public int PolicyBudget { get; init; } = 50_000;
+
     /// <summary>Changes what a node supplies.</summary>
     public Func<NodeRequests, NodeRequests> Supply { get; set; } = node => node;
 
@@ -173,7 +175,7 @@ internal sealed class ChangeLab(bool isV6 = false) : IClusterRecords
         ];
         return Task.FromResult(new ClusterLayout([Cidr.Parse("10.244.0.0/16"), Cidr.Parse("fd00:244::/32")], [], nodes,
             [.. nodes.Select(node => new PeerNode(node.Addresses, [.. node.PodCidrs.Select(cidr => cidr.At(2))],
-                [.. node.PodCidrs.Select(cidr => cidr.At(1))]))]));
+                [.. node.PodCidrs.Select(cidr => cidr.At(1))]))]) { PolicyBudget = PolicyBudget });
     }
 
     Task<ClusterRecords> IClusterRecords.ReadAsync(RequestQuery query, CancellationToken cancellationToken)

@@ -11,7 +11,14 @@ namespace Fabric.WhatIf.Agent;
 /// <param name="NotMasqueraded">The destinations for which a pod keeps its own source address.</param>
 /// <param name="Peers">The nodes as peers of rules.</param>
 internal sealed record ClusterLayout(
-    ImmutableArray<Cidr> ClusterCidrs, ImmutableArray<Cidr> NotMasqueraded, ImmutableArray<NodeLayout> Nodes, ImmutableArray<PeerNode> Peers);
+    ImmutableArray<Cidr> ClusterCidrs, ImmutableArray<Cidr> NotMasqueraded, ImmutableArray<NodeLayout> Nodes, ImmutableArray<PeerNode> Peers)
+{
+    /// <summary>The entries that a namespace's policies may take on a node; null: unlimited.</summary>
+    public int? PolicyBudget { get; init; }
+
+    /// <summary>False until the upgrade is final. Exceptions take far more of a budget until then.</summary>
+    public bool ListsExceptions { get; init; } = true;
+}
 
 /// <param name="Addresses">Its own, outside the pod network.</param>
 internal sealed record NodeLayout(string Name, ImmutableArray<IpAddress> Addresses, ImmutableArray<Cidr> PodCidrs);

@@ -92,7 +92,7 @@ internal sealed class ClusterState
         return _endpoints[key] =
         [
             .. endpoints.GroupBy(
-                e => (e.End.Pod?.Workload, e.End.Pod?.Variant ?? $"{e.End.Address}", e.End.Pod?.HasMoved, e.Port),
+                e => (e.End.Pod?.Workload, e.End.Pod is { } pod ? Policies.Compiled.KeyOf(pod) : ($"{e.End.Address}", ""), e.End.Pod?.HasMoved, e.Port),
                 (group, same) => new EndpointGroup([.. same.Select(e => e.End)], group.Port)),
         ];
     }

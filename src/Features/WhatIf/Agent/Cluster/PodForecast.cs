@@ -62,6 +62,19 @@ internal sealed class PodForecast
                select _factory.FromTemplate(change.Object.Id, change.After!.Template!, PodOrigin.New);
     }
 
+    /// <summary>The pods that scaled-up and added workloads get beyond their present ones and <see cref="NewPods"/>.</summary>
+    /// <param name="max">The limit for each workload.</param>
+    public IEnumerable<Pod> FurtherReplicas(IEnumerable<Pod> live, int max)
+    {
+        var running = live.Select(pod => After(pod)?.Owner).OfType<ObjectId>().CountBy(owner => owner).ToDictionary();
+        return from change in _workloads.Values
+               where change.After is { Template: not null, Replicas: { } replicas } && replicas != change.Before?.Replicas
+               where !_deletedNamespaces.Contains(change.Object.Id.Namespace!)
+               let count = Math.Clamp(change.After!.Replicas!.Value - running.GetValueOrDefault(change.Object.Id, 1), 0, max)
+               from pod in Enumerable.Repeat(_factory.FromTemplate(change.Object.Id, change.After!.Template!, PodOrigin.New), count)
+               select pod;
+    }
+
     public bool IsEvicted(Pod pod) => pod is { Node: { } node, ControllerKind: not (EvaluatedKind.DaemonSet or "Node") } && _drained.Contains(node);
 
     private static string? IdentityOf(IReadOnlyDictionary<string, string>? labels) => labels is null ? null : Workloads.SelectorOf(labels);

@@ -83,6 +83,9 @@ internal sealed class Scenario
            select Factory.FromTemplate(id, _workloads[id].Template!, PodOrigin.Dormant),
     ];
 
+    /// <summary>Call it after <see cref="ReadPodsAsync"/>.</summary>
+    public BudgetForecast Budgets => field ??= new BudgetForecast(this);
+
     /// <exception cref="KubernetesException">The API does not respond or rejects the request.</exception>
     public async Task ReadPodsAsync(IKubernetesReader api, CancellationToken cancellationToken)
     {
@@ -98,6 +101,7 @@ internal sealed class Scenario
     public ImmutableHashSet<string>? NamespacesOf(IEnumerable<AppliedObject> objects)
     {
         var namespaces = LivePods.Where(pod => pod.Node is not null && Change.Drained.Contains(pod.Node)).Select(pod => pod.Namespace).ToHashSet();
+        namespaces.UnionWith(Budgets.Excesses.Select(excess => excess.Policy.Namespace!));
         foreach (var applied in objects)
         {
             if (applied.Kind.Role == KindRole.Pool)

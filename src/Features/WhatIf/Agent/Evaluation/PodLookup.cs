@@ -35,7 +35,7 @@ internal sealed class PodLookup
         }
         _byAddress = periods.ToLookup(entry => entry.address, entry => entry.Period);
         foreach (var workload in scenario.LivePods.GroupBy(pod => pod.Workload))
-            _variants[workload.Key] = [.. workload.DistinctBy(pod => pod.Variant)];
+            _variants[workload.Key] = [.. workload.DistinctBy(scenario.Budgets.VariantOf)];
     }
 
     /// <param name="last">When the flow was last seen.</param>
@@ -75,7 +75,10 @@ internal sealed class PodLookup
     {
         var siblings = _variants.GetValueOrDefault(pod.Workload, []);
         if (pod.Origin == PodOrigin.Live)
-            return _isByWorkload && siblings.Length > 1 && RequestReader.IsInterchangeable(end) ? [.. siblings.Prepend(pod).DistinctBy(p => p.Variant)] : [pod];
+        {
+            return _isByWorkload && siblings.Length > 1 && RequestReader.IsInterchangeable(end)
+                ? [.. siblings.Prepend(pod).DistinctBy(_scenario.Budgets.VariantOf)] : [pod];
+        }
         // A StatefulSet's pod comes back under its name, unless it was scaled away.
         if (!siblings.IsEmpty)
             return pod.ControllerKind == EvaluatedKind.StatefulSet && !_inApi.Contains((pod.Namespace, pod.Info.Name)) ? [] : siblings;

@@ -31,7 +31,7 @@ internal sealed class PodVersions
         All =
         [
             .. existing.Concat(added).Where(pod => !pod.New.Info.IsHostNetwork && team?.IsHidden(pod.New) != true)
-                .DistinctBy(pod => (pod.New.Workload, pod.Old?.Variant, pod.New.Variant)),
+                .DistinctBy(pod => (pod.New.Workload, pod.Old is null ? null : scenario.Budgets.VariantOf(pod.Old), pod.New.Variant)),
         ];
         (_scenario, _byNamespace) = (scenario, All.ToLookup(pod => pod.New.Namespace));
     }

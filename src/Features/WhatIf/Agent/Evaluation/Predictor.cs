@@ -120,7 +120,7 @@ internal sealed class Predictor(Scenario scenario, Stages stages, ImmutableArray
     {
         var working = before.FindAll(Works);
         var failed = legs.Select(leg => leg.Failure is null ? leg with { Failure = _servers.Check(request, leg, before) } : leg)
-            .Where(leg => leg.Failure is not null && !before.Exists(old => old.Failure is not null && old.Key == leg.Key))
+            .Where(leg => leg.Failure is not null && IsNewFailure(leg, before, legs))
             .OrderByDescending(leg => leg.Failure!.IsCertain).FirstOrDefault();
         if (failed is null)
         {
@@ -136,6 +136,13 @@ internal sealed class Predictor(Scenario scenario, Stages stages, ImmutableArray
             failure = failure with { IsCertain = false, Reason = $"{failure.Reason}; it may fail already, because its Service now forwards to {port}" };
         }
         return Predict(request, working.Find(old => old.Key == failed.Key) ?? working[0], failed with { Failure = failure });
+    }
+
+    /// <summary>Some pods of a workload may fail already, as on a node where their policy is over budget. It is new if the others follow.</summary>
+    private static bool IsNewFailure(Leg leg, List<Leg> before, List<Leg> after)
+    {
+        var earlier = before.FindAll(old => old.Key == leg.Key);
+        return earlier.TrueForAll(Works) || earlier.Exists(Works) && !after.Exists(other => other.Key == leg.Key && Works(other));
     }
 
     private static Prediction Predict(Request request, Leg before, Leg leg)

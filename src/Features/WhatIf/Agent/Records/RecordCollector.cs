@@ -6,8 +6,8 @@ using Fabric.Agent.Cluster;
 using Fabric.Agent.Options;
 using Fabric.Agent.Remoting;
 using Fabric.Cluster;
+using Fabric.Datapath.Reconcile;
 using Fabric.DomainNames.Agent;
-using Fabric.Entities;
 using Fabric.FlowRecords;
 using Fabric.FlowRecords.Agent;
 using Fabric.Messages;
@@ -20,7 +20,7 @@ namespace Fabric.WhatIf.Agent;
 /// <param name="traffic">Null if flow records are off.</param>
 /// <param name="remoting">Null if other agents can't be queried.</param>
 internal sealed class RecordCollector(
-    NodeOptions options, EventLoop loop, Func<NodeState> state, ClusterLink cluster, TimeProvider time, ITrafficFile? traffic = null,
+    NodeOptions options, EventLoop loop, NodeProjection projection, ClusterLink cluster, TimeProvider time, ITrafficFile? traffic = null,
     AgentRemoting? remoting = null, IArchivedRequests? archive = null) : IClusterRecords
 {
     private const int MaxConcurrency = 32;
@@ -33,18 +33,21 @@ internal sealed class RecordCollector(
 
     public Task<ClusterLayout> ReadLayoutAsync() => loop.RunAsync(() =>
     {
-        var (nodeState, bridge) = (state(), state().Bridge.Configured);
+        var (nodeState, bridge) = (projection.State, projection.State.Bridge.Configured);
         var others = cluster.Read().Members.Where(member => !member.IsFormer && member.Node != Node)
             .Select(member => new NodeLayout(member.Node.Value, member.UnderlayAddresses, member.PodCidrs));
         var own = new NodeLayout(Node.Value, [.. bridge?.Vteps ?? [], .. bridge?.NodeAddresses ?? []], bridge?.PodCidrs ?? []);
-        return Task.FromResult(new ClusterLayout(bridge?.ClusterCidrs ?? [], options.NoMasqueradeCidrs, [own, .. others], PeerNodes.Of(nodeState)));
+        return Task.FromResult(new ClusterLayout(bridge?.ClusterCidrs ?? [], options.NoMasqueradeCidrs, [own, .. others], PeerNodes.Of(nodeState))
+        {
+            PolicyBudget = options.Policy.NamespaceBudget, ListsExceptions = projection.Journal.Level >= PolicyFeature.ExceptionLevel,
+        });
     });
 
     public async Task<NodeRequests> ReadLocalAsync(RequestQuery query, CancellationToken cancellationToken)
     {
         if (traffic is null)
             return NodeRequests.None(Node, time.GetUtcNow(), "its agent keeps no flow records: start it with --flow-records on");
-        var (live, proxy) = await loop.RunAsync(async () => (await traffic.CaptureAsync(cancellationToken), state().ProxyScope));
+        var (live, proxy) = await loop.RunAsync(async () => (await traffic.CaptureAsync(cancellationToken), projection.State.ProxyScope));
         try
         {
             var requests = await Task.Run(
@@ -60,7 +63,7 @@ internal sealed class RecordCollector(
 
     public async Task<ClusterRecords> ReadAsync(RequestQuery query, CancellationToken cancellationToken)
     {
-        var (members, proxy) = await loop.RunAsync(() => Task.FromResult((cluster.Read().Members, state().ProxyScope)));
+        var (members, proxy) = await loop.RunAsync(() => Task.FromResult((cluster.Read().Members, projection.State.ProxyScope)));
         // Pods keep running while their node's agent is stopped, so such a node must be reported.
         var others = members.Where(member => !member.IsFormer && member.Node != Node && member.State != MemberState.Removed).ToArray();
         var (byName, responding) = (others.ToDictionary(other => other.Node), new ConcurrentBag<NodeName> { Node });

@@ -17,7 +17,7 @@ internal static class ChangeRisk
     {
         var services = scenario.Now.Services.Values.ToLookup(service => service.Id.Namespace);
         var added = scenario.Forecast.NewPods(scenario.LivePods).Where(pod => scenario.Changes[pod.Owner!].Before is null);
-        return !scenario.Change.Drained.IsEmpty || scenario.Changes.Values.Any(change => !IsHarmless(change, scenario))
+        return !scenario.Change.Drained.IsEmpty || scenario.Budgets.Excesses.Count > 0 || scenario.Changes.Values.Any(change => !IsHarmless(change, scenario))
             || scenario.LivePods.Concat(scenario.DormantPods).Any(pod => ChangesForPeers(pod, scenario.Forecast))
             || added.Any(pod => services[pod.Namespace].Any(service => service.Selects(pod)));
     }

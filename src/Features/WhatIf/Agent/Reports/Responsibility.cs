@@ -40,6 +40,14 @@ internal sealed class Responsibility(Scenario scenario)
         : [.. OfService(exposure.Service.Id, [.. exposure.Before.Failure!.ServiceFields, "spec.type"]), .. exposure.Before.Failure.Cause == Cause.NoEndpoint
             ? OfEndpoints([exposure.Leg.Server?.Pod], exposure.Service.Id, exposure.Before.Failure) : []]);
 
+    /// <summary>The changed policies of the namespace, or else the workloads whose pods its policies may count.</summary>
+    public ImmutableArray<ResponsibleField> Of(BudgetExcess excess)
+    {
+        var policies = _changes[(KindRole.Policy, excess.Policy.Namespace)];
+        var changes = policies.Any() ? policies : scenario.Changes.Values.Where(change => change.Kind.Role is KindRole.Workload or KindRole.Namespace);
+        return Limit(changes.Select(change => new ResponsibleField(change.Proposed.File, change.Id, change.Action)));
+    }
+
     public ImmutableArray<ResponsibleField> OfAddresses(Pod pod) => Limit(OfAddresses([pod]));
 
     public IEnumerable<ResponsibleField> OfService(ObjectId? service, params string[] paths)

@@ -22,7 +22,7 @@ internal sealed class WhatIfReport(Evaluation evaluation)
 
     public WhatIfResult Build()
     {
-        ChangeFinding[] findings = [.. FromPredictions(), .. FromOpenings(), .. FromExposures(), .. FromRefusals(), .. FromExternalNames()];
+        ChangeFinding[] findings = [.. FromPredictions(), .. FromOpenings(), .. FromExposures(), .. FromRefusals(), .. FromBudgets(), .. FromExternalNames()];
         findings = [.. findings, .. FromDoubts(findings)];
         var drains = Scenario.Change.Drained.Select(node => new ChangedObject(new ObjectId("Node", null, node), "--drain", ObjectAction.Drained));
         var changes = Scenario.Changes.Values.Select(change => new ChangedObject(change.Id, change.Proposed.File, change.Action)).Concat(drains);
@@ -124,6 +124,22 @@ internal sealed class WhatIfReport(Evaluation evaluation)
         let reason = $"its new pods would get no address{(evaluation.Team is null ? $": {refusal.Reason}" : " from the pool that they name")}"
         select new ChangeFinding(Effect.Break, refusal.Pod.Workload, "any address", "", reason, _responsibility.OfAddresses(refusal.Pod), Cause.NoPod,
             "name a PodIPPool that exists and selects them");
+
+    /// <summary>Such a policy also refuses the connections that were not recorded.</summary>
+    private IEnumerable<ChangeFinding> FromBudgets() => Scenario.Budgets.Excesses.Select(excess =>
+    {
+        var isHidden = evaluation.Team is { } team && excess.Policy.Namespace != team.Namespace;
+        var node = excess.Node is null || isHidden ? "a node" : $"node {excess.Node}";
+        var when = excess.Effect switch
+        {
+            Effect.Rollout => "until the pods are replaced, ",
+            Effect.Undecided => "if the new pods run there, ",
+            _ => "",
+        };
+        return new ChangeFinding(excess.Effect, "any address", isHidden ? "another namespace's policy" : $"{excess.Policy}", "",
+            $"on {node}, {when}it would exceed its namespace's budget for policies, and allow nothing", _responsibility.Of(excess), Cause.Policy,
+            PolicyRemedy.OverBudget);
+    }).DistinctBy(finding => (finding.Effect, finding.To));
 
     /// <summary>The clients of an ExternalName Service connect to another name's address, so only their DNS answers show them.</summary>
     private IEnumerable<ChangeFinding> FromExternalNames() =>
