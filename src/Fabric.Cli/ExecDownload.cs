@@ -7,8 +7,6 @@ namespace Fabric.Cli;
 /// <summary>Repeats a download through <c>kubectl exec</c>, whose stream can break on a slow connection (kubernetes/kubernetes#60140).</summary>
 internal static class ExecDownload
 {
-    public const string StreamErrorRemedy = KubectlExec.Remedy;
-
     private const int MaxAttempts = 3, EmptyGzipBytes = 20;
 
     /// <param name="gzipFile">The file that <paramref name="download"/> writes.</param>
@@ -23,13 +21,11 @@ internal static class ExecDownload
             if (!IsComplete(gzipFile))
                 throw new CommandException(ExitCode.Unreachable, KubectlExec.Incomplete);
         }
-        catch (CommandException e) when (attempts > 1 && IsStreamError(e))
+        catch (CommandException e) when (attempts > 1 && KubectlExec.IsStreamError(e.Message))
         {
             await RetryAsync(gzipFile, download, attempts - 1);
         }
     }
-
-    public static bool IsStreamError(Exception e) => KubectlExec.IsStreamError(e.Message);
 
     /// <summary>GZipStream accepts a truncated file, so this checks that the file ends with its data's length modulo 2^32 (RFC 1952).</summary>
     private static bool IsComplete(string gzipFile)

@@ -63,7 +63,8 @@ internal static class KubectlPlugin
         if (await pods.ChooseAsync(node, isQuiet: node is null && !call.DependsOnNode) is not { } pod)
             return ExitCode.Unreachable;
         Func<Task<int>> run = isWebUi ? () => ServeWebUiAsync(call, pod) : () => ExecAsync(call, pods, pod);
-        return await (InstalledFeatures.Of<IAgentGateway>() is [var gateway] ? gateway.RunWithGrantAsync(kubectl, pods.ChosenNode, run) : run());
+        var reader = MayReadArchive(args) ? pods.ArchiveReader : null;
+        return await (reader is not null && InstalledFeatures.Of<IAgentGateway>() is [var gateway] ? gateway.RunWithGrantAsync(kubectl, reader, run) : run());
     }
 
     /// <summary>The web UI runs locally for the browser, and reaches the agent through a relay.</summary>
@@ -106,6 +107,11 @@ internal static class KubectlPlugin
         [var first, _, ..] when first is ['-', 'n', _, ..] || first.StartsWith("--namespace=", StringComparison.Ordinal) => [.. args[1..], first],
         _ => args,
     };
+
+    /// <summary>False for the commands that show only the present, unless they are given a time.</summary>
+    private static bool MayReadArchive(string[] args) =>
+        args is not ["status" or "members" or "actors" or "version" or "flows" or "mesh" or "ports" or "ips", ..]
+        || args.Any(a => a.StartsWith("--at", StringComparison.Ordinal));
 
     private static bool AsksForHelp(string[] args) => args is [] || args.Any(a => a is "--help" or "-h");
 

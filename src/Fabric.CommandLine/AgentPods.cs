@@ -12,7 +12,11 @@ public sealed class AgentPods(Kubectl kubectl)
 
     public const string Selector = "app.kubernetes.io/name=fabric-node";
 
-    private const string Columns = """{range .items[*]}{.metadata.name} {.spec.nodeName} {.status.conditions[?(@.type=="Ready")].status}{"\n"}{end}""";
+    private const string Columns = """{range .items[*]}{.metadata.name} {.spec.nodeName} {.status.conditions[?(@.type=="Ready")].status} """
+        + """{.spec.volumes[*].projected.sources[*].serviceAccountToken.audience}{"\n"}{end}""";
+
+    /// <summary>The audience of the token with which an agent proves its node to the history server.</summary>
+    private const string HistoryAudience = "fabric-history";
 
     private const int MaxProbes = 8;
 
@@ -21,8 +25,8 @@ public sealed class AgentPods(Kubectl kubectl)
 
     private readonly ConcurrentDictionary<string, bool> _marksSuccess = [];
 
-    /// <summary>The node of the pod that <see cref="ChooseAsync"/> has returned.</summary>
-    public string ChosenNode { get; private set; } = "";
+    /// <summary>The node of the pod that <see cref="ChooseAsync"/> has returned; null unless a history server checks what its agent reads.</summary>
+    public string? ArchiveReader { get; private set; }
 
     /// <summary>The notice that names the chosen node, if the user did not specify one.</summary>
     public static string ChosenNodeNotice(string node) => $"fabric: querying node {node}; choose another with kubectl fabric --node NAME";
@@ -57,7 +61,8 @@ public sealed class AgentPods(Kubectl kubectl)
             return null;
         Pod[] pods =
         [
-            .. lines.Select(l => l.Split(' ')).Where(f => f.Length > 1).Select(f => new Pod(f[0], f[1], f is [_, _, "True"]))
+            .. lines.Select(l => l.Split(' ')).Where(f => f.Length > 1)
+                .Select(f => new Pod(f[0], f[1], f is [_, _, "True", ..], f[2..].Contains(HistoryAudience)))
                 .OrderByDescending(p => p.IsReady).ThenBy(p => p.Node, StringComparer.Ordinal),
         ];
         if (pods.Length == 0)
@@ -70,13 +75,13 @@ public sealed class AgentPods(Kubectl kubectl)
         {
             if (!pods[0].IsReady && !isQuiet)
                 ProgressLine.WriteMessage($"fabric: the agent of {pods[0].Node} is not ready; if the node is down, kubectl gives up after 30 s");
-            ChosenNode = pods[0].Node;
+            ArchiveReader = pods[0].HasHistoryToken ? pods[0].Node : null;
             return pods[0].Name;
         }
         var chosen = await FindResponsivePodAsync(new Queue<Pod>(pods.Take(MaxProbes)));
         if (!isQuiet)
             ProgressLine.WriteMessage(ChosenNodeNotice(chosen.Node));
-        ChosenNode = chosen.Node;
+        ArchiveReader = chosen.HasHistoryToken ? chosen.Node : null;
         return chosen.Name;
     }
 
@@ -138,5 +143,5 @@ public sealed class AgentPods(Kubectl kubectl)
         }
     }
 
-    private sealed record Pod(string Name, string Node, bool IsReady);
+    private sealed record Pod(string Name, string Node, bool IsReady, bool HasHistoryToken);
 }

@@ -42,10 +42,17 @@ public sealed class KubectlPluginTests : IDisposable
     [Fact]
     public async Task It_first_lets_the_chosen_agent_read_the_archive()
     {
-        var run = await RunAsync("x7 node-b False\na1 node-a True\n", "why", "-A");
+        var run = await RunAsync("x7 node-b False fabric-history\na1 node-a True fabric-history\n", "why", "-A");
 
         Assert.Matches("""patch configmap -n fabric-system fabric-history-readers .*\{"data":\{"node-a":"[^"]+"\}\}\n[\s\S]* why -A\n$""", run.Asked);
     }
+
+    [Theory]
+    [InlineData("", "why -A", false)]
+    [InlineData("fabric-history", "status", false)]
+    [InlineData("fabric-history", "ports --at=5m", true)]
+    public async Task It_writes_a_grant_only_if_the_command_may_need_one(string audiences, string command, bool grants) =>
+        Assert.Equal(grants, (await RunAsync($"x7 node-b True {audiences}\n", command.Split(' '))).Asked.Contains("patch", StringComparison.Ordinal));
 
     [Theory]
     [InlineData("why -A")]

@@ -40,7 +40,7 @@ internal sealed class PodTraces : IAsyncDisposable
         catch (Exception e) when (e is CommandException or HistoryException or JournalException)
         {
             var message = $"the results are not compared with the flows: {e.Message}";
-            traces.Results.Add(ExecDownload.IsStreamError(e)
+            traces.Results.Add(KubectlExec.IsStreamError(e.Message)
                 ? CheckResult.Warn(DownloadCheck, message, KubectlExec.Remedy)
                 : CheckResult.Warn("trace", message, "use the fabric command of the agents' version"));
         }

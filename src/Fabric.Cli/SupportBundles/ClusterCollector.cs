@@ -157,7 +157,7 @@ internal sealed partial class ClusterCollector(Kubectl kubectl, SupportBundle bu
         }
         catch (Exception e) when (e is CommandException or HistoryException)
         {
-            bundle.ReportMissing(itemName, ExecDownload.IsStreamError(e) ? $"{e.Message}; {ExecDownload.StreamErrorRemedy}" : e.Message);
+            bundle.ReportMissing(itemName, KubectlExec.IsStreamError(e.Message) ? $"{e.Message}; {KubectlExec.Remedy}" : e.Message);
             return false;
         }
     }

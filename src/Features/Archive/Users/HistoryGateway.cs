@@ -43,7 +43,7 @@ internal sealed class HistoryGateway : IAgentGateway
 
     public async Task<int> RunWithGrantAsync(Kubectl kubectl, string node, Func<Task<int>> run)
     {
-        // Without a history server, or without the right, the command still runs. Its answer names the history that is missing.
+        // Without the right, the command still runs. Its answer names the history that is missing.
         if (!await TryGrantAsync(kubectl, node, CancellationToken.None))
             return await run();
         using var stop = new CancellationTokenSource();
