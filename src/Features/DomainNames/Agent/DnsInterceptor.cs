@@ -267,10 +267,11 @@ internal sealed class DnsInterceptor(DnsOptions options, DnsConnector connect, A
     /// <summary>Runs on the connection's thread.</summary>
     private void Receive(PacketIn packet)
     {
+        var received = new ReceivedPacket(packet, Elapsed);
         // The loss monitor finds a dropped answer, because its pod's meter has counted it.
-        if (!_inbox.TryAdd(new ReceivedPacket(packet, Elapsed)))
+        if (!_inbox.TryAdd(received))
             return;
-        _losses.OnPacketReceived(packet);
+        _losses.OnPacketReceived(received);
 
         if (Interlocked.Exchange(ref _isWoken, 1) == 0)
             _loop.Post(static wake => ((AsyncSignal)wake!).Set(), _wake);

@@ -1,6 +1,4 @@
 using System.Collections.Concurrent;
-using Fabric.Datapath.Pipeline;
-using Fabric.Ovs.OpenFlow;
 
 namespace Fabric.DomainNames.Agent;
 
@@ -16,10 +14,10 @@ internal sealed class LossMonitor(Action<uint, DnsLoss, long> onLoss, TimeProvid
     private readonly ConcurrentDictionary<uint, long> _received = [];
 
     /// <summary>Can be called on any thread.</summary>
-    public void OnPacketReceived(PacketIn packet)
+    public void OnPacketReceived(ReceivedPacket packet)
     {
-        if (packet.Table == (byte)DnsLayout.AnswerTable && packet.Metadata.Find(RegisterLayout.OutPort.Field) is { } port)
-            _received.AddOrUpdate((uint)port.Value, 1, (_, count) => count + 1);
+        if (!packet.IsDenied)
+            _received.AddOrUpdate(packet.Port, 1, (_, count) => count + 1);
     }
 
     public async Task RunAsync(IDnsChannel channel, CancellationToken cancellationToken)

@@ -118,6 +118,21 @@ public sealed partial class DomainClientTests(DomainLab lab)
         Assert.All(["reset", "delivered"], action => Assert.Matches($"fabric_dns_unframed_segments_total{{action=\"{action}\"}} [1-9]", Metrics(lab.Second)));
     });
 
+    [SkippableTheory]
+    [InlineData(false)]
+    [InlineData(true)]
+    [Trait("Datapath", "both")]
+    public Task A_pods_TCP_segments_reach_its_resolver_through_the_agent(bool v6) => lab.TestAsync(async () =>
+    {
+        await using var pod = await lab.AddPodAsync(lab.First, "api.example.test");
+        await using var stream = await ConnectAsync(pod, ClusterDns(v6));
+
+        Assert.True(await pod.ReachesAsync(await ResolveAsync(stream, "api.example.test", v6)));
+
+        await UntilAsync(() => Task.FromResult(Regex.IsMatch(lab.First.Ovs.Ofctl("-O", "OpenFlow15", "dump-flows", EndToEndNode.BridgeName, "table=35"),
+            "n_packets=[1-9].*actions=controller")), "the segments were held");
+    });
+
     [SkippableFact]
     public Task Answers_that_overflow_the_queue_of_a_paused_agent_are_counted_and_reported() => lab.TestAsync(async () =>
     {

@@ -54,14 +54,14 @@ public sealed class DnsFlowsTests
     }
 
     [Fact]
-    public void Only_TCP_handshakes_are_held_for_a_pod_whose_answers_are_only_recorded() => Assert.Equal(
-        [Match.Parse("tcp,reg0=0x40000/0x40000,reg1=0xb,tcp_flags=+syn"), Match.Parse("tcp6,reg0=0x40000/0x40000,reg1=0xb,tcp_flags=+syn")],
+    public void Only_TCP_is_held_for_a_pod_whose_answers_are_only_recorded() => Assert.Equal(
+        ["reg0=0x40000/0x40000,in_port=11", "tcp,reg0=0x40000/0x40000,reg1=0xb", "tcp6,reg0=0x40000/0x40000,reg1=0xb"],
         DnsFlows.ForPod(PipelineExample.Network, s_pod with { HoldsAnswers = false }, hasMeters: true)
-            .Where(flow => flow.Actions is [ControllerAction]).Select(flow => flow.Match));
+            .Where(flow => flow.Actions is [ControllerAction]).Select(flow => $"{flow.Match}"));
 
     [Fact]
     public void Without_meters_no_flow_names_one_and_no_denied_packet_is_copied() => Assert.Equal(
-        [new ControllerAction(56), new ControllerAction(56)],
+        [new ControllerAction(56), new ControllerAction(56), new ControllerAction(56)],
         DnsFlows.ForPod(PipelineExample.Network, s_pod, hasMeters: false).SelectMany(flow => flow.Actions).OfType<ControllerAction>());
 
     private static IEnumerable<string> Documented(string block) => File.ReadLines(Path.Combine(AppContext.BaseDirectory, "docs", "ovs-pipeline.md"))

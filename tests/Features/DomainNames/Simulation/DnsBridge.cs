@@ -43,7 +43,7 @@ internal sealed class DnsBridge(SimulationRun run, Action<uint, ReadOnlyMemory<b
 
     private void AddThrottle(Flow flow)
     {
-        if (flow.Actions is [ControllerAction toAgent])
+        if (flow is { Table: (byte)DnsLayout.AnswerTable, Actions: [ControllerAction toAgent] })
             Throttles.Add((DnsFlows.PortOfAnswerMeter(toAgent.MeterId)!.Value, flow.HardTimeout));
     }
 

@@ -11,7 +11,8 @@ namespace Fabric.DomainNames.Agent;
 /// <summary>The flows and meters that bring DNS answers to the agent. docs/ovs-pipeline.md explains them.</summary>
 /// <remarks>
 /// A held answer goes only to the agent, which delivers it once its addresses are allowed. Other answers go to the pod, with a copy to the agent. The agent
-/// also gets copies of denied packets, and resends those that hit a stale cached drop.
+/// also gets copies of denied packets, and resends those that hit a stale cached drop. A pod's TCP segments for a trusted resolver are held too
+/// (<see cref="MessageReader.Admit"/>).
 /// </remarks>
 internal static class DnsFlows
 {
@@ -33,28 +34,30 @@ internal static class DnsFlows
     public static FlowMod EndLease { get; } = FlowMod.Delete((byte)DnsLayout.LeaseTable);
 
     /// <summary>
-    /// Renews the lease: one flow for each trusted resolver. Learning the same flow again only resets its age, whereas adding it would make Open vSwitch
+    /// Renews the lease: two flows for each trusted resolver. Learning the same flow again only resets its age, whereas adding it would make Open vSwitch
     /// revalidate all cached flows.
     /// </summary>
     public static PacketOut RenewLease(IEnumerable<IpAddress> resolvers) => new(new byte[60],
     [
-        .. resolvers.Select(resolver => new LearnAction((byte)DnsLayout.LeaseTable, LearnedPart.Match(OxmField.EthType, resolver.IsV6 ? 0x86ddu : 0x0800),
-            LearnedPart.Match(resolver.IsV6 ? OxmField.Ipv6Src : OxmField.IpSrc, resolver.Bits), LearnedPart.Load(DnsLayout.IsHeld, 1))
-        {
-            Priority = DnsPriority.DnsLease.Lease, HardTimeout = LeaseSeconds, Cookie = DnsLayout.Cookie,
-        }),
+        .. resolvers.Select(resolver => Lease(resolver, resolver.IsV6 ? OxmField.Ipv6Src : OxmField.IpSrc)),
+        .. resolvers.Select(resolver => Lease(resolver, resolver.IsV6 ? OxmField.Ipv6Dst : OxmField.IpDst)),
     ]);
 
     public static IEnumerable<Meter> MetersOf(WatchedPod pod) =>
         pod.HoldsAnswers ? [AnswerMeter(pod), ThrottleMeter(pod), DeniedMeter(pod)] : [AnswerMeter(pod), ThrottleMeter(pod)];
 
     /// <summary>Whether a flow is a lease or a throttle. These expire by themselves, unlike the flows for resolved addresses.</summary>
-    public static bool IsTemporary(Flow flow) => flow.Cookie == DnsLayout.Cookie && flow.Table is (byte)DnsLayout.LeaseTable or (byte)DnsLayout.AnswerTable;
+    public static bool IsTemporary(Flow flow) =>
+        flow.Cookie == DnsLayout.Cookie && (PipelineTable)flow.Table is DnsLayout.LeaseTable or DnsLayout.AnswerTable or DnsLayout.QueryTable;
 
     /// <summary>The flows that take a pod's answers to the agent through the lower rate limit, in place of its planned ones.</summary>
-    public static IEnumerable<Flow> Throttle(WatchedPod pod, TimeSpan duration) =>
-        ToAgent(new Cookie(FlowKind.Unplanned, 0), pod, ThrottleMeter(pod).Id, DnsPriority.DnsAnswer.ThrottledCopy, DnsPriority.DnsAnswer.ThrottledHeld)
+    public static IEnumerable<Flow> Throttle(WatchedPod pod, TimeSpan duration)
+    {
+        var (cookie, meter) = (new Cookie(FlowKind.Unplanned, 0), ThrottleMeter(pod).Id);
+        return ToAgent(cookie, pod, meter, DnsPriority.DnsAnswer.ThrottledCopy, DnsPriority.DnsAnswer.ThrottledHeld)
+            .Append(HoldQueries(cookie, pod, meter, DnsPriority.DnsQuery.ThrottledHeld))
             .Select(flow => flow with { Cookie = DnsLayout.Cookie, HardTimeout = (ushort)duration.TotalSeconds });
+    }
 
     public static IEnumerable<Flow> ForPod(NetworkParameters network, WatchedPod pod, bool hasMeters)
     {
@@ -70,12 +73,17 @@ internal static class DnsFlows
         foreach (var match in answers)
             yield return Flow(cookie, PipelineTable.Output, DnsPriority.Output.Answer, match, readLease, Goto(DnsLayout.AnswerTable));
 
-        foreach (var flow in ToAgent(cookie, pod, hasMeters ? AnswerMeter(pod).Id : 0, DnsPriority.DnsAnswer.Copy, DnsPriority.DnsAnswer.Held))
+        foreach (var match in Queries(FromPod(pod).Reg(DnsLayout.IsResent, 0).EthDst(network.VirtualMac.ToEthAddr())))
+            yield return Flow(cookie, PipelineTable.ArpNdResponder, DnsPriority.ArpNdResponder.Query, match, readLease, Goto(DnsLayout.QueryTable));
+
+        var meter = hasMeters ? AnswerMeter(pod).Id : 0;
+        yield return HoldQueries(cookie, pod, meter, DnsPriority.DnsQuery.Held);
+        yield return Flow(cookie, DnsLayout.QueryTable, DnsPriority.DnsQuery.Pass, FromPod(pod), Goto(PipelineTable.Conntrack));
+        foreach (var flow in ToAgent(cookie, pod, meter, DnsPriority.DnsAnswer.Copy, DnsPriority.DnsAnswer.Held))
             yield return flow;
         if (pod.HoldsAnswers && hasMeters)
         {
-            yield return Flow(cookie, PolicyLayout.EgressDeniedTable, DnsPriority.EgressDenied.Copy,
-                Match.Any.InPort(new Ovs.OpenFlow.OfPort(pod.Port)).Reg(DnsLayout.IsResent, 0),
+            yield return Flow(cookie, PolicyLayout.EgressDeniedTable, DnsPriority.EgressDenied.Copy, FromPod(pod).Reg(DnsLayout.IsResent, 0),
                 new ControllerAction(ControllerOf(pod), DeniedMeter(pod).Id));
         }
     }
@@ -94,6 +102,21 @@ internal static class DnsFlows
 
     private static ushort ControllerOf(WatchedPod pod) => (ushort)(DnsLayout.ControllerId + pod.Port % DnsLayout.Controllers);
 
+    private static Match FromPod(WatchedPod pod) => Match.Any.InPort(new Ovs.OpenFlow.OfPort(pod.Port));
+
+    private static LearnAction Lease(IpAddress resolver, OxmField address) => new((byte)DnsLayout.LeaseTable,
+        LearnedPart.Match(OxmField.EthType, resolver.IsV6 ? 0x86ddu : 0x0800), LearnedPart.Match(address, resolver.Bits), LearnedPart.Load(DnsLayout.IsHeld, 1))
+    {
+        Priority = DnsPriority.DnsLease.Lease, HardTimeout = LeaseSeconds, Cookie = DnsLayout.Cookie,
+    };
+
+    /// <summary>A pod's TCP segments for port 53. A first fragment may be too short to show its port.</summary>
+    private static IEnumerable<Match> Queries(Match fromPod) =>
+        new[] { fromPod.Tcp(), fromPod.Tcp6() }.SelectMany(tcp => (Match[])[tcp.TpDst(DnsLayout.DnsPort), tcp.IpFrag(IpFragment.First)]);
+
+    private static Flow HoldQueries(Cookie cookie, WatchedPod pod, uint meter, ushort priority) =>
+        Flow(cookie, DnsLayout.QueryTable, priority, FromPod(pod).Reg(DnsLayout.IsHeld, 1), new ControllerAction(ControllerOf(pod), meter));
+
     private static IEnumerable<Flow> ToAgent(Cookie cookie, WatchedPod pod, uint meter, ushort copyPriority, ushort heldPriority)
     {
         var (toPod, toAgent) = (Match.Any.Reg(RegisterLayout.OutPort, pod.Port), new ControllerAction(ControllerOf(pod), meter));
@@ -104,11 +127,9 @@ internal static class DnsFlows
     }
 
     /// <summary>
-    /// TCP handshakes are held for every watched pod, because recorded answers count once a rule is added. If the agent missed one, it could take the new
-    /// connection's bytes for the next message of an earlier connection from the same port.
+    /// TCP is held for every watched pod, because recorded answers count once a rule is added. The agent must know all bytes that the pod has received.
     /// </summary>
-    private static Match[] HeldPackets(WatchedPod pod, Match leased) =>
-        pod.HoldsAnswers ? [leased] : [leased.Tcp().TcpFlags(TcpSegment.Syn, TcpSegment.Syn), leased.Tcp6().TcpFlags(TcpSegment.Syn, TcpSegment.Syn)];
+    private static Match[] HeldPackets(WatchedPod pod, Match leased) => pod.HoldsAnswers ? [leased] : [leased.Tcp(), leased.Tcp6()];
 
     /// <summary>Matches non-first fragments on the userspace datapath. They have no port, so only their source shows that they are DNS.</summary>
     private static IEnumerable<Match> LaterFragments(NetworkParameters network, Match match) =>

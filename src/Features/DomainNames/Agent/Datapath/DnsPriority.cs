@@ -7,6 +7,20 @@ namespace Fabric.DomainNames.Agent;
 /// <summary>The priorities of the flows that intercept DNS answers, by table.</summary>
 internal static class DnsPriority
 {
+    public static class ArpNdResponder
+    {
+        /// <summary>Above the flows that pass a packet on to conntrack.</summary>
+        public const ushort Query = 105;
+    }
+
+    public static class DnsQuery
+    {
+        /// <summary>Sends a pod's TCP segment only to the agent, which checks and resends it.</summary>
+        public const ushort ThrottledHeld = 210, Held = 200;
+
+        public const ushort Pass = 100;
+    }
+
     public static class EgressDenied
     {
         /// <summary>Copies a denied packet to the agent, which resends it if a DNS answer allows it by now.</summary>
@@ -52,6 +66,8 @@ internal static class DnsPriority
     }
 
     internal static Reservations DnsPriorities(this Reservations reservations) => reservations
+        .Priorities(PipelineTable.ArpNdResponder, ArpNdResponder.Query)
+        .Priorities(DnsLayout.QueryTable, DnsQuery.ThrottledHeld, DnsQuery.Held, DnsQuery.Pass)
         .Priorities(PolicyLayout.EgressDeniedTable, EgressDenied.Copy)
         .Priorities(PipelineTable.Output, Output.Answer, Output.CopiedAnswer)
         .Priorities(DnsLayout.CopyTable, DnsCopy.Transit, DnsCopy.Copy)

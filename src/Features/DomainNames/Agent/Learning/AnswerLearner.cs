@@ -150,7 +150,7 @@ internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Fu
     public void Receive(ReceivedPacket received)
     {
         var pod = _byPort.GetValueOrDefault(received.Port);
-        var queued = pod is not null && !received.IsDenied && IpPacket.Read(received.Packet.Frame) is { } packet
+        var queued = pod is not null && received.IsAnswer && IpPacket.Read(received.Packet.Frame) is { } packet
             ? Read(pod, received, packet) : new QueuedPacket(received);
         if (pod?.PacketQueue.Count < MaxQueuedPerPod)
         {
@@ -236,7 +236,7 @@ internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Fu
 
     private void Skip(PodLearner pod, ReceivedPacket received)
     {
-        if (received.IsDenied)
+        if (!received.IsAnswer)
             return;
 
         Statistics.Unread++;
@@ -296,7 +296,7 @@ internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Fu
         return [.. answers.Concat(pod.Answers.Find(targets)).SelectMany(answer => pod.Aliases.Derive(answer, now)).Take(MaxDerivedAnswers)];
     }
 
-    /// <summary>Delivers a held packet to the pod.</summary>
+    /// <summary>Passes a held packet on.</summary>
     /// <remarks>
     /// A segment that can't be read follows a reset. So the client reconnects instead of using an answer that allows nothing, and its kernel replies to the
     /// segment with a reset, which closes the resolver's end.
@@ -304,23 +304,27 @@ internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Fu
     private void Release(QueuedPacket queued, PodLearner? pod)
     {
         var (received, unframed) = (queued.Received, queued.IsTrusted ? queued.Content.Unframed : null);
-        if (!received.IsHeld)
+        if (received.IsQuery)
         {
-            if (unframed is null || pod is null)
-                return;
-
-            Statistics.UnframedDelivered++;
-            pod.LastUnframed = (_now, queued.Resolver);
+            if (pod is null || pod.Admit(received))
+                _batch.Packets.Add(DnsFlows.Resend(received.Port, received.Packet.Frame));
             return;
         }
 
         ActionList toPod = [FlowAction.Output(new Ovs.OpenFlow.OfPort(received.Port))];
-        if (unframed is { } segment)
+        if (unframed is { } segment && received.IsHeld && pod?.Watched is { HoldsAnswers: true })
         {
             Statistics.UnframedReset++;
             _batch.Packets.Add(new PacketOut(IpPacket.Reset(received.Packet.Frame.Span, segment), toPod));
         }
+        else if (unframed is not null && pod is not null)
+        {
+            Statistics.UnframedDelivered++;
+            pod.LastUnframed = (_now, queued.Resolver);
+        }
 
+        if (!received.IsHeld)
+            return;
         _batch.Packets.AddRange(FramesOf(received.Packet, pod).Select(frame => new PacketOut(frame, toPod)));
         _batch.HeldSince.Add(received.At);
     }

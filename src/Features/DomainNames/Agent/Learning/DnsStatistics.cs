@@ -20,7 +20,7 @@ internal sealed class DnsStatistics
     /// <summary>TCP segments of trusted resolvers whose stream's framing is unknown, and whose connection the agent has reset.</summary>
     public long UnframedReset { get; set; }
 
-    /// <summary>Such segments that the pod had already received, because the agent only got a copy.</summary>
+    /// <summary>Such segments that the pod has received without a reset, because it has no enforced name or the agent only got a copy.</summary>
     public long UnframedDelivered { get; set; }
 
     /// <summary>Packets that a pod's rate limit dropped before they reached the agent; see <see cref="DnsLoss"/>.</summary>

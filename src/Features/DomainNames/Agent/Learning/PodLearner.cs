@@ -81,6 +81,9 @@ internal sealed class PodLearner
         return new QueuedPacket(received) { Resolver = packet.Source, IsTrusted = isTrusted, Content = content };
     }
 
+    /// <inheritdoc cref="MessageReader.Admit"/>
+    public bool Admit(ReceivedPacket query) => IpPacket.Read(query.Packet.Frame) is { } packet && _trustedReader.Admit(packet);
+
     /// <inheritdoc cref="MessageReader.ForgetStreams"/>
     public void ForgetStreams() => _trustedReader.ForgetStreams();
 

@@ -11,11 +11,16 @@ internal readonly record struct ReceivedPacket(PacketIn Packet, TimeSpan At)
     /// <summary>Whether it is a copy of a packet that the pod's egress policies denied, rather than a DNS answer.</summary>
     public bool IsDenied => Packet.Table == (byte)PolicyLayout.EgressDeniedTable;
 
+    /// <summary>Whether it is a TCP segment from the pod to a resolver, which gets it only from the agent.</summary>
+    public bool IsQuery => Packet.Table == (byte)DnsLayout.QueryTable;
+
+    public bool IsAnswer => !IsDenied && !IsQuery;
+
     /// <summary>Whether the pod gets it only from the agent. A packet that was copied to the agent has already been delivered.</summary>
     public bool IsHeld => IsSet(DnsLayout.IsHeld);
 
-    /// <summary>The OpenFlow port of the pod that sent the denied packet, or that the answer is for.</summary>
-    public uint Port => ValueOf(IsDenied ? OxmField.InPort : RegisterLayout.OutPort.Field);
+    /// <summary>The OpenFlow port of the pod that the answer is for, or that sent any other packet.</summary>
+    public uint Port => ValueOf(IsAnswer ? RegisterLayout.OutPort.Field : OxmField.InPort);
 
     public bool IsSet(Subfield bit) => (ValueOf(bit.Field) >> bit.Offset & 1) != 0;
 

@@ -16,6 +16,9 @@ internal sealed class MessageReader
     /// <summary>Closed streams are kept so that their retransmissions are recognized.</summary>
     private readonly OrderedDictionary<(IpAddress Resolver, ushort PodPort), TcpMessages> _open = [], _closed = [];
 
+    /// <summary>The ports whose stream the pod has ended by a SYN or a reset, until the next handshake, with that stream's first sequence number.</summary>
+    private readonly OrderedDictionary<(IpAddress Resolver, ushort PodPort), uint?> _ended = [];
+
     private int _bytes;
 
     /// <param name="at">The packet's arrival, on the monotonic clock. Packets must be read in that order.</param>
@@ -23,7 +26,8 @@ internal sealed class MessageReader
     public PacketContent Read(IpPacket packet, TimeSpan at, bool acceptsHandshake = true)
     {
         var payload = _fragments.Add(packet, at);
-        if (packet.Protocol == PortRange.Tcp && TcpSegment.Read(payload) is { } segment)
+        // The pod's segments for any other port bypass the agent.
+        if (packet.Protocol == PortRange.Tcp && TcpSegment.Read(payload) is { SourcePort: DnsLayout.DnsPort } segment)
         {
             var messages = ReadSegment((packet.Source, segment.TargetPort), segment, at, acceptsHandshake);
             return new PacketContent(messages ?? [], messages is null && !segment.Data.IsEmpty ? segment : null);
@@ -35,26 +39,59 @@ internal sealed class MessageReader
             : PacketContent.None;
     }
 
+    /// <summary>Decides whether a pod's TCP segment may reach the resolver. Call it just before the segment is sent.</summary>
+    /// <remarks>
+    /// A pod with raw sockets can make the agent miss a handshake, by exceeding its rate limit, and can guess the resolver's sequence number. The new
+    /// connection's bytes would then continue the old stream, at an offset of the pod's choice. So a SYN or a reset ends the stream, and a pod can't
+    /// acknowledge what the agent has not read.
+    /// </remarks>
+    public bool Admit(IpPacket packet)
+    {
+        if (packet is not { Protocol: PortRange.Tcp, Fragment: null } || TcpSegment.Read(packet.Payload) is not { } segment)
+            return false;
+
+        var key = (packet.Target, segment.SourcePort);
+        var stream = _open.GetValueOrDefault(key) ?? _closed.GetValueOrDefault(key);
+        var isKnown = stream is not null || _ended.ContainsKey(key);
+        if (!segment.Has(TcpSegment.Syn | TcpSegment.Rst))
+            return !isKnown || segment.Has(TcpSegment.Ack) && stream?.CanAcknowledge(segment.Acknowledgment) == true;
+
+        // The resolver has answered this SYN, and retransmits its handshake by itself.
+        var isRepeated = segment.Has(TcpSegment.Syn) && stream?.PodFirst == segment.Sequence + 1;
+        // With TCP Fast Open, the resolver would answer without any acknowledgment. Clients retransmit the SYN without data.
+        var skipsHandshake = segment.Has(TcpSegment.Syn) && isKnown && !segment.Data.IsEmpty;
+        if (isRepeated || skipsHandshake)
+            return false;
+
+        _ended.Remove(key, out var earlier);
+        _ended[key] = Take(key)?.First ?? earlier;
+        if (_ended.Count > MaxOpen)
+            _ended.RemoveAt(0);
+        return true;
+    }
+
     /// <summary>Call it if the pod may have completed a handshake unnoticed. The new connection's bytes could be taken for those of an old one.</summary>
     public void ForgetStreams()
     {
         _open.Clear();
         _closed.Clear();
+        _ended.Clear();
         _bytes = 0;
     }
 
     /// <returns>Null if the stream's framing is unknown.</returns>
     private List<ReadOnlyMemory<byte>>? ReadSegment((IpAddress, ushort) key, TcpSegment segment, TimeSpan at, bool acceptsHandshake)
     {
-        if (_open.Remove(key, out var stream))
-            _bytes -= stream.Bytes;
-        else
-            _closed.Remove(key, out stream);
+        // The ended connection's segments may still be on their way, including copies of its handshake.
+        if (_ended.TryGetValue(key, out var endedFirst) && (!segment.Has(TcpSegment.Syn) || segment.Sequence + 1 == endedFirst))
+            return [];
 
+        _ended.Remove(key);
+        var stream = Take(key);
         if (segment.Has(TcpSegment.Rst))
             return [];
         if (segment.Has(TcpSegment.Syn))
-            stream = acceptsHandshake ? new TcpMessages(segment.Sequence + 1) : null;
+            stream = acceptsHandshake ? new TcpMessages(segment.Sequence + 1, segment.Acknowledgment) : null;
         if (stream?.Add(segment, at) is not { } messages)
             return null;
 
@@ -64,6 +101,15 @@ internal sealed class MessageReader
             _closed[key] = stream;
         Trim();
         return messages;
+    }
+
+    private TcpMessages? Take((IpAddress, ushort) key)
+    {
+        if (_open.Remove(key, out var stream))
+            _bytes -= stream.Bytes;
+        else
+            _closed.Remove(key, out stream);
+        return stream;
     }
 
     private void Trim()

@@ -8,7 +8,8 @@ namespace Fabric.DomainNames.Agent;
 /// nothing beyond a gap is read until the gap is filled.
 /// </remarks>
 /// <param name="first">The sequence number of the first byte.</param>
-internal sealed class TcpMessages(uint first)
+/// <param name="podFirst">That of the pod's first byte.</param>
+internal sealed class TcpMessages(uint first, uint podFirst)
 {
     /// <summary>A segment that is further from the next byte belongs to another connection from the same port.</summary>
     private const int MaxDistance = 1 << 20;
@@ -23,11 +24,23 @@ internal sealed class TcpMessages(uint first)
     /// <summary>How far back a retransmission can begin. A keepalive repeats one sequence number, which may be that of the SYN.</summary>
     private int _maxBehind = 1;
 
+    public uint First { get; } = first;
+
+    public uint PodFirst => podFirst;
+
     /// <summary>The size of the buffers.</summary>
     public int Bytes => _parts.Bytes;
 
     /// <summary>Whether the resolver has closed the connection, and all its bytes are read.</summary>
     public bool IsClosed => _end == _parts.Next;
+
+    /// <summary>Whether a pod that has received only this stream's segments can send an acknowledgment number.</summary>
+    public bool CanAcknowledge(uint number)
+    {
+        var behind = (int)(_parts.Next - number);
+        // A FIN takes one sequence number.
+        return behind >= (IsClosed ? -1 : 0) && behind < _maxBehind;
+    }
 
     /// <returns>The messages that this segment completes; null if the framing is lost for good.</returns>
     public List<ReadOnlyMemory<byte>>? Add(TcpSegment segment, TimeSpan at)

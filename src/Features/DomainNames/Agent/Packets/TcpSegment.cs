@@ -2,10 +2,10 @@ using System.Buffers.Binary;
 
 namespace Fabric.DomainNames.Agent;
 
-/// <summary>A TCP segment from a resolver to a pod (RFC 9293, 3.1).</summary>
-internal readonly record struct TcpSegment(ushort SourcePort, ushort TargetPort, uint Sequence, byte Flags, ReadOnlyMemory<byte> Data)
+/// <summary>A TCP segment between a resolver and a pod (RFC 9293, 3.1).</summary>
+internal readonly record struct TcpSegment(ushort SourcePort, ushort TargetPort, uint Sequence, uint Acknowledgment, byte Flags, ReadOnlyMemory<byte> Data)
 {
-    public const byte Fin = 1, Syn = 2, Rst = 4;
+    public const byte Fin = 1, Syn = 2, Rst = 4, Ack = 16;
 
     public const int ChecksumOffset = 16;
 
@@ -17,7 +17,7 @@ internal readonly record struct TcpSegment(ushort SourcePort, ushort TargetPort,
         var bytes = payload.Span;
         return bytes.Length >= HeaderBytes && (bytes[12] >> 4) * 4 is >= HeaderBytes and var header && header <= bytes.Length
             ? new TcpSegment(BinaryPrimitives.ReadUInt16BigEndian(bytes), BinaryPrimitives.ReadUInt16BigEndian(bytes[2..]),
-                BinaryPrimitives.ReadUInt32BigEndian(bytes[4..]), bytes[13], payload[header..])
+                BinaryPrimitives.ReadUInt32BigEndian(bytes[4..]), BinaryPrimitives.ReadUInt32BigEndian(bytes[8..]), bytes[13], payload[header..])
             : null;
     }
 
