@@ -238,6 +238,8 @@ internal sealed class TrafficRecorder : IAgentPart, IStatusSource, IConnectionRe
             var key = new ConnectionKey((ushort)_sums.DefaultZone, query.Protocol, query.Source, query.Target, query.Port) { Lookup = failure.Lookup };
             _sums.Add(key, TrafficOutcome.DnsError, failure.Count, failure.At);
         }
+        if (_lookups.TakeLost() is > 0 and var lost)
+            _sums.RecordLoss(TrafficLossKind.Denied, lost, cause: TrafficLossCause.Lookups);
     }
 
     private void Resolve(NodeSnapshot snapshot)

@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using Fabric.FlowRecords;
 using Fabric.Lab;
 using static Fabric.EndToEnd.DomainLab;
 
@@ -32,19 +33,20 @@ public sealed class FailedLookupTests(DomainLab lab)
         try
         {
             Assert.Equal(Address(1, v6: false), await pod.ResolveAsync(ClusterDns(v6: false), "api.example.test", v6: false));
-            // The meter passes about 50 such answers at once, and drops only the copies of the others.
+            // The meter passes about 20 such answers at once, and drops only the copies of the others.
             lab.Script = query => DnsWire.Answer(query, [.. Enumerable.Range(1, 70).Select(number => DnsWire.Address(null, Address(number, v6: false), 1))]);
             await UntilAsync(async () =>
             {
                 for (var count = 0; count < 100; count++)
                     await pod.ResolveAsync(Scripted(v6: false), "large.test", v6: false);
-                return Regex.IsMatch(node.Ovs.Ofctl("-O", "OpenFlow15", "meter-stats", EndToEndNode.BridgeName), @"meter:983\d\d .*\n *0: packet_count:[1-9]");
+                return Regex.IsMatch(node.Ovs.Ofctl("-O", "OpenFlow15", "meter-stats", EndToEndNode.BridgeName), @"meter:98\d{3} .*\n *0: packet_count:[1-9]");
             }, "the meter drops copies");
         }
         finally
         {
             LabCommand.Run("kill", "-CONT", $"{node.Agent.Pid}");
         }
+        await UntilAsync(async () => (await TrafficMix.AnswerAsync(node)).Losses.Any(loss => loss.Cause == TrafficLossCause.Lookups), "the loss is recorded");
     });
 
     private async Task LookUpAsync(DomainPod pod, string label)

@@ -29,12 +29,11 @@ public sealed class DnsFlowsTests
     }
 
     [Fact]
-    public void The_document_shows_the_copy_flows_with_the_first_meter()
+    public void The_document_shows_the_copy_flows()
     {
-        var flows = LookupCopyFlows.For(PipelineExample.Network).ToArray();
+        Flow[] flows = [.. LookupCopyFlows.ForBridge(PipelineExample.Network), LookupCopyFlows.ForPod(s_pod.Port, ownerId: 3)];
 
-        Assert.Equal(string.Join('\n', flows[..^(LookupCopyFlows.Meters - 1)]), string.Join('\n', Documented("lookups")));
-        Assert.Equal(LookupCopyFlows.AllMeters.Select(m => m.Id), flows.SelectMany(f => f.Actions).OfType<ControllerAction>().Select(a => a.MeterId));
+        Assert.Equal(string.Join('\n', flows), string.Join('\n', Documented("lookups")));
         Assert.All(flows, flow => Assert.Equal(flow, Flow.Parse(flow.ToString())));
     }
 

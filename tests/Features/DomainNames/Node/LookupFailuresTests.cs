@@ -81,17 +81,17 @@ public sealed class LookupFailuresTests
         var early = Wait(20);
         Assert.Equal(expected is null, _failures.AwaitsLosses);
 
-        _failures.OnLoss(Port + LookupCopyFlows.Meters, _now);
+        _failures.OnLoss(Port, _now, answers: 1);
         _failures.LossesKnownUntil = DateTimeOffset.MaxValue;
 
         Assert.Equal(expected, early.Concat(Wait(120)).SingleOrDefault());
     }
 
     [Fact]
-    public void A_loss_at_another_meter_hides_nothing()
+    public void Another_pods_loss_hides_nothing()
     {
         Receive("db.*");
-        _failures.OnLoss(Port + 1, _now);
+        _failures.OnLoss(Port + 16, _now, answers: 1);
 
         Assert.Equal(["1 NXDOMAIN for db"], Wait(10));
     }
@@ -147,33 +147,53 @@ public sealed class LookupFailuresTests
 
         Assert.Equal(LookupFailures.MaxSearchesPerPod + 1, reported.Count);
         Assert.Contains("1 REFUSED for other.test", reported);
+        Assert.Equal(2 * (1000 - LookupFailures.MaxSearchesPerPod), _failures.TakeLost());
     }
 
     [Fact]
     public void A_success_that_a_full_queue_drops_causes_no_failure()
     {
         Receive("db.*");
-        for (var count = 0; count < LookupFailures.MaxQueued; count++)
-            Receive("busy.test=ok", Port + 1);
+        for (var count = 0; count < LookupQueue.MaxPerPod; count++)
+            Receive("busy.test=ok");
         Receive("db.corp.test=ok");
 
         Assert.Empty(Wait(120));
     }
 
     [Fact]
+    public void A_flood_fills_only_its_pods_share_of_the_queue_and_is_counted()
+    {
+        for (var count = 0; count < 10_000; count++)
+            Receive("busy.test/A=ok", Port + 16);
+        Receive("db.*");
+
+        Assert.Equal(["1 NXDOMAIN for db"], Wait(10));
+        Assert.Equal(10_000 - LookupQueue.MaxPerPod, _failures.TakeLost());
+        Assert.Equal(0, _failures.TakeLost());
+    }
+
+    [Fact]
     public void Copies_count_as_lost_if_their_meter_has_dropped_them_or_they_have_not_arrived()
     {
         var losses = new CopyLosses();
-        Assert.Empty(Update(received: 0, packets: 0, dropped: 0));
-        Assert.Equal([Port], Update(received: 93, packets: 100, dropped: 7));
+        // The meter has counted for the previous agent.
+        Assert.Empty(Update(received: 0, packets: 50, dropped: 2));
+        Assert.Equal([(Port, 5L)], Update(received: 45, packets: 100, dropped: 7));
         Assert.Empty(Update(received: 2, packets: 102, dropped: 7));
         // One arrives after the meter was read.
         Assert.Empty(Update(received: 3, packets: 104, dropped: 7));
         Assert.Empty(Update(received: 0, packets: 105, dropped: 7));
-        Assert.Equal([Port], Update(received: 1, packets: 107, dropped: 7));
-        Assert.Equal([Port], Update(received: 1, packets: 108, dropped: 8));
+        // Of two that are on their way, one never arrives.
+        Assert.Equal([(Port, 0L)], Update(received: 0, packets: 107, dropped: 7));
+        Assert.True(losses.IsOutdated);
+        Assert.Equal([(Port, 1L)], Update(received: 1, packets: 107, dropped: 7));
+        Assert.False(losses.IsOutdated);
+        // Another pod has got the port.
+        Assert.Empty(Update(received: 1, packets: 1, dropped: 0));
+        Assert.Equal([(Port, 1L)], Update(received: 1, packets: 3, dropped: 1));
 
-        List<uint> Update(int received, ulong packets, ulong dropped)
+        List<(uint, long)> Update(int received, ulong packets, ulong dropped)
         {
             for (; received > 0; received--)
                 losses.OnReceived(Port);

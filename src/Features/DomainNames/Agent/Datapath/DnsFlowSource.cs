@@ -24,6 +24,7 @@ internal sealed class DnsFlowSource(bool recordsAll, bool recordsFailures) : IFl
     private (NodeState State, ImmutableArray<WatchedPod> Pods) _watched = (NodeState.Initial, []);
     private ImmutableArray<WatchedPod> _plannedPods = [];
     private ImmutableArray<PlannedFlow> _bridgeFlows = [], _copyFlows = [];
+    private (object? Ports, Meter[] Meters) _copyMeters = (null, []);
     private NetworkParameters? _network;
     private bool _hasMeters;
     private bool _hasDomains;
@@ -34,7 +35,7 @@ internal sealed class DnsFlowSource(bool recordsAll, bool recordsFailures) : IFl
     public void Start(NodeState state, NetworkParameters network, bool hasMeters)
     {
         (_network, _hasMeters, _plannedPods, _bridgeFlows) = (network, hasMeters, [], [.. DnsFlows.ForBridge(network).Select(PlannedFlow.Of)]);
-        _copyFlows = recordsFailures && hasMeters ? [.. LookupCopyFlows.For(network).Select(PlannedFlow.Of)] : [];
+        _copyFlows = recordsFailures && hasMeters ? [.. LookupCopyFlows.ForBridge(network).Select(PlannedFlow.Of)] : [];
         _planned.Clear();
     }
 
@@ -63,9 +64,12 @@ internal sealed class DnsFlowSource(bool recordsAll, bool recordsFailures) : IFl
         return pods.IsEmpty || _bridgeFlows.IsEmpty ? plan.Remove(s_bridgeOwner) : plan.SetItem(s_bridgeOwner, _bridgeFlows);
     }
 
+    public IEnumerable<Flow> ForPod(NetworkParameters network, PodEndpoint pod) =>
+        _copyFlows.IsEmpty ? [] : [LookupCopyFlows.ForPod(pod.Port.Value, pod.OwnerId)];
+
     public IEnumerable<Meter> MetersOf(NodeState state)
     {
-        var copyMeters = recordsFailures ? LookupCopyFlows.AllMeters : [];
+        var copyMeters = recordsFailures ? GetCopyMeters(state) : [];
         return GetWatchedPods(state) is { IsEmpty: false } pods ? copyMeters.Concat(pods.SelectMany(DnsFlows.MetersOf)) : copyMeters;
     }
 
@@ -78,6 +82,16 @@ internal sealed class DnsFlowSource(bool recordsAll, bool recordsFailures) : IFl
     }
 
     private static PersistenceId OwnerOf(AttachmentId attachment) => new(OwnerKind, $"{attachment}");
+
+    private Meter[] GetCopyMeters(NodeState state)
+    {
+        if (!ReferenceEquals(state.Ports, _copyMeters.Ports))
+        {
+            var ports = state.Ports.Values.Where(port => port is { IsDesired: true, OfPort: not null, Request.Virtual: null });
+            _copyMeters = (state.Ports, [.. ports.Select(port => LookupCopyFlows.MeterOf(port.OfPort!.Value.Value))]);
+        }
+        return _copyMeters.Meters;
+    }
 
     private ImmutableArray<WatchedPod> GetWatchedPods(NodeState state)
     {

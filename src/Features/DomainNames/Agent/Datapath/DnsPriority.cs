@@ -59,10 +59,10 @@ internal static class DnsPriority
 
     public static class DnsCopy
     {
-        /// <summary>Outputs an answer to the tunnel or the host without a copy. It is copied when it reaches its pod.</summary>
-        public const ushort Transit = 200;
+        public const ushort Copy = 200;
 
-        public const ushort Copy = 100;
+        /// <summary>Outputs an answer to the tunnel or the host without a copy. It is copied when it reaches its pod.</summary>
+        public const ushort Transit = 100;
     }
 
     internal static Reservations DnsPriorities(this Reservations reservations) => reservations
@@ -70,7 +70,7 @@ internal static class DnsPriority
         .Priorities(DnsLayout.QueryTable, DnsQuery.ThrottledHeld, DnsQuery.Held, DnsQuery.Pass)
         .Priorities(PolicyLayout.EgressDeniedTable, EgressDenied.Copy)
         .Priorities(PipelineTable.Output, Output.Answer, Output.CopiedAnswer)
-        .Priorities(DnsLayout.CopyTable, DnsCopy.Transit, DnsCopy.Copy)
+        .Priorities(DnsLayout.CopyTable, DnsCopy.Copy, DnsCopy.Transit)
         .Priorities(DnsLayout.LeaseTable, DnsLease.Lease)
         .Priorities(DnsLayout.AnswerTable, DnsAnswer.ThrottledHeld, DnsAnswer.Held, DnsAnswer.Fragment, DnsAnswer.ThrottledCopy, DnsAnswer.Copy);
 }

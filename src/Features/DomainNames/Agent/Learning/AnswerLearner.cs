@@ -142,7 +142,7 @@ internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Fu
     public void RecordLoss(uint port, DnsLoss cause, long packets)
     {
         _ = cause == DnsLoss.Rate ? Statistics.LostByRate += packets : Statistics.LostInQueues += packets;
-        Failures?.OnLoss(port, _now);
+        Failures?.OnLoss(port, _now, packets);
         if (_byPort.TryGetValue(port, out var pod))
             Statistics.LastLoss = (_now, pod.Pod, cause, packets);
     }

@@ -6,38 +6,29 @@ using static Fabric.Datapath.Pipeline.PipelineSteps;
 namespace Fabric.DomainNames.Agent;
 
 /// <summary>The flows and meters that copy the DNS answers of pods without <see cref="DnsFlows"/> to the agent. docs/ovs-pipeline.md explains them.</summary>
-/// <remarks>Their number is fixed, so an ADD changes none. The pods are spread over the meters, so that one pod's flood affects few others.</remarks>
+/// <remarks>Each pod has its own meter, so a flood costs only its own copies.</remarks>
 internal static class LookupCopyFlows
 {
-    /// <summary>A power of two.</summary>
-    public const int Meters = 16;
+    /// <summary>A pod's meter is the first plus its port.</summary>
+    public const uint FirstMeter = DnsFlows.LastMeter + 1, LastMeter = FirstMeter + CoreReservations.LastPortMeter;
 
-    public const uint FirstMeter = DnsFlows.LastMeter + 1, LastMeter = FirstMeter + Meters - 1;
+    /// <summary>About 170 answers a second. One pod's burst fits into the queue that all copies share.</summary>
+    public static Meter MeterOf(uint port) => new(FirstMeter + port, RateKilobits: 256, BurstKilobits: 200);
 
-    /// <summary>Each allows about 170 answers a second.</summary>
-    public static IReadOnlyList<Meter> AllMeters { get; } =
-        [.. Enumerable.Range(0, Meters).Select(index => new Meter(FirstMeter + (uint)index, RateKilobits: 256, Meter.MaxControllerBurstKilobits))];
-
-    public static int MeterIndexOf(uint port) => (int)(port % Meters);
-
-    public static IEnumerable<Flow> For(NetworkParameters network)
+    public static IEnumerable<Flow> ForBridge(NetworkParameters network)
     {
-        if (network.Gateway is not { } gateway)
+        if (network.Gateway is null)
             yield break;
 
         var cookie = new Cookie(DomainNamesFeature.FlowKind, network.OwnerId);
         foreach (var udp in (Match[])[Match.Any.Udp(), Match.Any.Udp6()])
             yield return Answer(udp.TpSrc(DnsLayout.DnsPort).InNetwork(network).CtState(CtStates.Trk | CtStates.Rpl, CtStates.Rel));
-
-        var output = FlowAction.Output(RegisterLayout.OutPort);
-        foreach (var port in (uint[])[network.TunnelPort.Value, gateway.Port.Value])
-            yield return Flow(cookie, DnsLayout.CopyTable, DnsPriority.DnsCopy.Transit, Match.Any.Reg(RegisterLayout.OutPort, port), output);
-        for (uint index = 0; index < Meters; index++)
-        {
-            yield return Flow(cookie, DnsLayout.CopyTable, DnsPriority.DnsCopy.Copy, Match.Any.Reg(CoreRegisters.OutPort, index, Meters - 1),
-                output, new ControllerAction(DnsLayout.CopyControllerId, FirstMeter + index));
-        }
+        yield return Flow(cookie, DnsLayout.CopyTable, DnsPriority.DnsCopy.Transit, Match.Any, FlowAction.Output(RegisterLayout.OutPort));
 
         Flow Answer(Match match) => Flow(cookie, PipelineTable.Output, DnsPriority.Output.CopiedAnswer, match, Goto(DnsLayout.CopyTable));
     }
+
+    public static Flow ForPod(uint port, ulong ownerId) =>
+        Flow(new Cookie(DomainNamesFeature.FlowKind, ownerId), DnsLayout.CopyTable, DnsPriority.DnsCopy.Copy, Match.Any.Reg(RegisterLayout.OutPort, port),
+            FlowAction.Output(RegisterLayout.OutPort), new ControllerAction(DnsLayout.CopyControllerId, MeterOf(port).Id));
 }

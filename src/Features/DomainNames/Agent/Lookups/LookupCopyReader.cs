@@ -32,7 +32,7 @@ internal sealed class LookupCopyReader(string runDirectory, LookupFailures failu
             {
                 // The reconciler reports an outage of Open vSwitch.
                 log.LogDebug("copies of DNS answers are not read: {Reason}", e.Message);
-                failures.OnLoss(null, time.GetUtcNow());
+                failures.OnInterruption(time.GetUtcNow());
                 failures.LossesKnownUntil = DateTimeOffset.MaxValue;
             }
             await Task.Delay(backoff.Next(), time, cancellationToken);
@@ -47,15 +47,15 @@ internal sealed class LookupCopyReader(string runDirectory, LookupFailures failu
         // Subscribing to packet-ins also sets the bridge's fragment handling, which must match the reconciler's setting.
         await connection.SetFragmentHandlingAsync(FragmentHandling.NxMatch, cancellationToken);
         await connection.ReceivePacketsAsync(packet => Receive(packet, losses), cancellationToken);
-        failures.OnLoss(null, time.GetUtcNow());
+        failures.OnInterruption(time.GetUtcNow());
         long? readAt = null;
         while (!connection.Disconnected.IsCompleted)
         {
             if (readAt is not { } at || failures.AwaitsLosses || losses.IsOutdated && time.GetElapsedTime(at) >= s_quietLossInterval)
             {
                 var now = time.GetUtcNow();
-                foreach (var port in losses.Update(await connection.DumpMeterStatisticsAsync(null, cancellationToken)))
-                    failures.OnLoss(port, time.GetUtcNow());
+                foreach (var (port, copies) in losses.Update(await connection.DumpMeterStatisticsAsync(null, cancellationToken)))
+                    failures.OnLoss(port, time.GetUtcNow(), copies);
                 (failures.LossesKnownUntil, readAt) = (now, time.GetTimestamp());
                 backoff.Reset();
             }

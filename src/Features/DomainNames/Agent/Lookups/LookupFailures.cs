@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Runtime.InteropServices;
 using Fabric.Messages;
 
@@ -15,7 +14,7 @@ public sealed record LookupFailure(ConnectionTuple Query, FailedLookup Lookup, D
 /// </remarks>
 public sealed class LookupFailures
 {
-    internal const int MaxQueued = 4096, MaxSearchesPerPod = 32, MaxSearches = 2048;
+    internal const int MaxSearchesPerPod = 32, MaxSearches = 2048;
 
     /// <summary>How long a search waits for the answer of the other type, or for a retry at the next server.</summary>
     private static readonly TimeSpan s_retryWait = TimeSpan.FromSeconds(2);
@@ -26,10 +25,12 @@ public sealed class LookupFailures
     private static readonly TimeSpan s_repetitionWait = TimeSpan.FromMinutes(1);
 
     private readonly IPodNamespaces _namespaces;
-    private readonly ConcurrentQueue<LookupAnswer> _queue = [];
+    private readonly LookupQueue _queue = new();
     private readonly Dictionary<uint, List<NameSearch>> _searches = [];
-    private readonly DateTimeOffset[] _lostAt = new DateTimeOffset[LookupCopyFlows.Meters];
-    private int _count, _hasOverflowed;
+    private readonly Dictionary<uint, DateTimeOffset> _lostAt = [];
+    private DateTimeOffset _interruptedAt;
+    private long _lost;
+    private int _count;
 
     internal LookupFailures(IPodNamespaces namespaces) => _namespaces = namespaces;
 
@@ -43,10 +44,10 @@ public sealed class LookupFailures
 
     public IReadOnlyList<LookupFailure> TakeConfirmed(DateTimeOffset now)
     {
-        if (Interlocked.Exchange(ref _hasOverflowed, 0) != 0)
-            OnLoss(null, now);
-        for (var left = _queue.Count; left > 0 && _queue.TryDequeue(out var answer); left--)
-            Add(answer);
+        var (answers, dropped) = _queue.Take();
+        foreach (var (port, count) in dropped)
+            OnLoss(port, now, count);
+        answers.ForEach(Add);
 
         List<LookupFailure> confirmed = [];
         AwaitsLosses = false;
@@ -56,27 +57,35 @@ public sealed class LookupFailures
             if (searches.Count == 0)
                 _searches.Remove(port);
         }
+        foreach (var (port, at) in _lostAt)
+        {
+            if (now - at > s_repetitionWait && !_searches.ContainsKey(port))
+                _lostAt.Remove(port);
+        }
         return confirmed;
     }
+
+    /// <summary>The number of answers since the last call that were not read, and that may have been failures.</summary>
+    public long TakeLost() => Interlocked.Exchange(ref _lost, 0);
 
     /// <summary>Can be called on any thread.</summary>
     internal void Enqueue(LookupAnswer? answer)
     {
-        if (answer is null)
-            return;
-        if (_queue.Count < MaxQueued)
-            _queue.Enqueue(answer.Value);
-        else
-            Volatile.Write(ref _hasOverflowed, 1);
+        if (answer is not null)
+            _queue.Add(answer.Value);
     }
 
-    /// <summary>Reports that answers were not read.</summary>
-    /// <param name="port">Stands for all pods that share its meter; null for all pods.</param>
-    internal void OnLoss(uint? port, DateTimeOffset now)
+    /// <summary>Reports that a pod's answers were not read.</summary>
+    /// <param name="answers">0 if the loss is only suspected.</param>
+    internal void OnLoss(uint port, DateTimeOffset now, long answers)
     {
-        foreach (ref var at in port is { } number ? _lostAt.AsSpan(LookupCopyFlows.MeterIndexOf(number), 1) : _lostAt)
-            at = now > at ? now : at;
+        _lost += answers;
+        if (now > _lostAt.GetValueOrDefault(port))
+            _lostAt[port] = now;
     }
+
+    /// <summary>Reports that any pod's answers may have been missed until now.</summary>
+    internal void OnInterruption(DateTimeOffset now) => _interruptedAt = now;
 
     /// <returns>Whether to keep the search. A reported one is kept while the client repeats it, so that it is never seen from the middle.</returns>
     private bool Evaluate(uint port, NameSearch search, DateTimeOffset now, List<LookupFailure> confirmed)
@@ -86,7 +95,8 @@ public sealed class LookupFailures
             return age < s_retryWait;
         if (!search.IsConclusive)
         {
-            if (_lostAt[LookupCopyFlows.MeterIndexOf(port)] >= search.StartedAt - s_retryWait)
+            var since = search.StartedAt - s_retryWait;
+            if (_lostAt.GetValueOrDefault(port) >= since || _interruptedAt >= since)
                 return false;
             var awaitsLosses = LossesKnownUntil < search.ChangedAt + s_nextStepWait - s_retryWait;
             AwaitsLosses |= awaitsLosses;
@@ -150,7 +160,7 @@ public sealed class LookupFailures
             _count -= searches.RemoveAll(search => search.HasSucceeded || search.IsAmbiguous && answer.At - search.ChangedAt >= s_retryWait);
         if (searches.Count >= MaxSearchesPerPod || _count >= MaxSearches)
         {
-            OnLoss(answer.Port, answer.At);
+            OnLoss(answer.Port, answer.At, answers: 1);
             return null;
         }
 
