@@ -33,9 +33,22 @@ public sealed class TcpAdmissionTests
 
         // The second connection begins 20 bytes before the first one's end. Its first answer has a record that looks like a message.
         Assert.Equal(0, Receive(s_next - 20, Ack, [.. new byte[20], .. s_answer]));
-        Assert.False(Admits(7001, s_next - 20, Ack));
-        Assert.Equal(0, Receive(First - 1, Syn | Ack, []));
-        Assert.False(Admits(7001, First, Ack));
+        Receive(First - 1, Syn | Ack, []);
+        Assert.Equal(0, Receive(First, Ack, s_answer));
+    }
+
+    [Theory]
+    [MemberData(nameof(Resolvers))]
+    public void After_an_unseen_handshake_the_connection_goes_on_and_a_late_handshake_does_not_count(string resolver)
+    {
+        _resolver = IPAddress.Parse(resolver);
+        Assert.True(Admits(PodFirst - 1, 0, Syn));
+
+        Assert.True(Admits(PodFirst, First - 20, Ack));
+
+        Assert.True(Admits(7000, 0, Syn));
+        Receive(First - 1, Syn | Ack, []);
+        Assert.Equal(0, Receive(First, Ack, s_answer));
     }
 
     [Theory]
@@ -80,21 +93,20 @@ public sealed class TcpAdmissionTests
 
         Assert.True(Admits(PodFirst, First, Ack));
         Assert.Equal(0, Receive(First, Ack, s_answer));
-        Assert.DoesNotContain(fragments, fragment => _reader.Admit(IpPacket.Read(fragment)!.Value));
+        Assert.DoesNotContain(fragments, fragment => _reader.Admit(IpPacket.Read(fragment)!.Value, default));
     }
 
     private void Connect(string resolver)
     {
         _resolver = IPAddress.Parse(resolver);
         Assert.True(Admits(PodFirst - 1, 0, Syn));
-        Assert.False(Admits(PodFirst, First, Ack));
         Receive(First - 1, Syn | Ack, []);
     }
 
     private uint[] Admitted(params uint[] acknowledgments) => [.. acknowledgments.Where(number => Admits(PodFirst, number, Ack))];
 
     private bool Admits(uint sequence, uint acknowledgment, byte flags, params byte[] data) =>
-        _reader.Admit(IpPacket.Read(TcpFromPod(_resolver, sequence, acknowledgment, flags, data))!.Value);
+        _reader.Admit(IpPacket.Read(TcpFromPod(_resolver, sequence, acknowledgment, flags, data))!.Value, default);
 
     /// <returns>The number of messages that are read.</returns>
     private int Receive(uint sequence, byte flags, byte[] data) =>

@@ -82,7 +82,7 @@ internal sealed class PodLearner
     }
 
     /// <inheritdoc cref="MessageReader.Admit"/>
-    public bool Admit(ReceivedPacket query) => IpPacket.Read(query.Packet.Frame) is { } packet && _trustedReader.Admit(packet);
+    public bool Admit(ReceivedPacket query) => IpPacket.Read(query.Packet.Frame) is { } packet && _trustedReader.Admit(packet, query.At);
 
     /// <inheritdoc cref="MessageReader.ForgetStreams"/>
     public void ForgetStreams() => _trustedReader.ForgetStreams();

@@ -11,13 +11,16 @@ internal sealed class MessageReader
 
     private const int UdpBytes = 8;
 
+    /// <summary>How long a resolver may repeat a handshake.</summary>
+    private static readonly TimeSpan s_handshakeLifetime = TimeSpan.FromMinutes(2);
+
     private readonly Fragments _fragments = new();
 
     /// <summary>Closed streams are kept so that their retransmissions are recognized.</summary>
     private readonly OrderedDictionary<(IpAddress Resolver, ushort PodPort), TcpMessages> _open = [], _closed = [];
 
-    /// <summary>The ports whose stream the pod has ended by a SYN or a reset, until the next handshake, with that stream's first sequence number.</summary>
-    private readonly OrderedDictionary<(IpAddress Resolver, ushort PodPort), uint?> _ended = [];
+    /// <summary>The ports whose stream the pod has ended by a SYN or a reset, until the next handshake.</summary>
+    private readonly OrderedDictionary<(IpAddress Resolver, ushort PodPort), EndedStream> _ended = [];
 
     private int _bytes;
 
@@ -45,26 +48,32 @@ internal sealed class MessageReader
     /// connection's bytes would then continue the old stream, at an offset of the pod's choice. So a SYN or a reset ends the stream, and a pod can't
     /// acknowledge what the agent has not read.
     /// </remarks>
-    public bool Admit(IpPacket packet)
+    /// <param name="at">The monotonic clock.</param>
+    public bool Admit(IpPacket packet, TimeSpan at)
     {
         if (packet is not { Protocol: PortRange.Tcp, Fragment: null } || TcpSegment.Read(packet.Payload) is not { } segment)
             return false;
 
         var key = (packet.Target, segment.SourcePort);
         var stream = _open.GetValueOrDefault(key) ?? _closed.GetValueOrDefault(key);
-        var isKnown = stream is not null || _ended.ContainsKey(key);
+        var isEnded = _ended.TryGetValue(key, out var ended);
         if (!segment.Has(TcpSegment.Syn | TcpSegment.Rst))
-            return !isKnown || segment.Has(TcpSegment.Ack) && stream?.CanAcknowledge(segment.Acknowledgment) == true;
+        {
+            // It may complete an unseen handshake. A resolver that asks its own Service does that, because hairpin replies bypass the agent.
+            if (isEnded)
+                _ended[key] = ended with { UnreadableUntil = at + s_handshakeLifetime };
+            return stream is null || segment.Has(TcpSegment.Ack) && stream.CanAcknowledge(segment.Acknowledgment);
+        }
 
         // The resolver has answered this SYN, and retransmits its handshake by itself.
         var isRepeated = segment.Has(TcpSegment.Syn) && stream?.PodFirst == segment.Sequence + 1;
         // With TCP Fast Open, the resolver would answer without any acknowledgment. Clients retransmit the SYN without data.
-        var skipsHandshake = segment.Has(TcpSegment.Syn) && isKnown && !segment.Data.IsEmpty;
+        var skipsHandshake = segment.Has(TcpSegment.Syn) && (isEnded || stream is not null) && !segment.Data.IsEmpty;
         if (isRepeated || skipsHandshake)
             return false;
 
-        _ended.Remove(key, out var earlier);
-        _ended[key] = Take(key)?.First ?? earlier;
+        _ended.Remove(key);
+        _ended[key] = ended with { First = Take(key)?.First ?? ended.First };
         if (_ended.Count > MaxOpen)
             _ended.RemoveAt(0);
         return true;
@@ -82,11 +91,16 @@ internal sealed class MessageReader
     /// <returns>Null if the stream's framing is unknown.</returns>
     private List<ReadOnlyMemory<byte>>? ReadSegment((IpAddress, ushort) key, TcpSegment segment, TimeSpan at, bool acceptsHandshake)
     {
-        // The ended connection's segments may still be on their way, including copies of its handshake.
-        if (_ended.TryGetValue(key, out var endedFirst) && (!segment.Has(TcpSegment.Syn) || segment.Sequence + 1 == endedFirst))
-            return [];
+        if (_ended.TryGetValue(key, out var ended))
+        {
+            if (at < ended.UnreadableUntil)
+                return null;
+            // The ended connection's segments may still be on their way, including copies of its handshake.
+            if (!segment.Has(TcpSegment.Syn) || segment.Sequence + 1 == ended.First)
+                return [];
+            _ended.Remove(key);
+        }
 
-        _ended.Remove(key);
         var stream = Take(key);
         if (segment.Has(TcpSegment.Rst))
             return [];
@@ -123,6 +137,10 @@ internal sealed class MessageReader
             _bytes -= stream.Bytes;
         }
     }
+
+    /// <param name="First">The stream's first sequence number; null if the port had none.</param>
+    /// <param name="UnreadableUntil">Until then, a handshake may be older than a connection that the agent has missed.</param>
+    private readonly record struct EndedStream(uint? First, TimeSpan? UnreadableUntil);
 }
 
 /// <param name="Messages">The messages that a packet completes.</param>
