@@ -89,7 +89,7 @@ public sealed class ReservationCheckTests
 
     [Theory]
     [InlineData(NumberKind.ConntrackZone, 7u, "conntrack zone 7 (New) collides with conntrack zone 0..4011 (core)")]
-    [InlineData(NumberKind.Meter, 40_000u, "meter 40000 (New) collides with meter 32768..98319 (DomainNames)")]
+    [InlineData(NumberKind.Meter, 40_000u, "meter 40000 (New) collides with meter 32768..131071 (DomainNames)")]
     [InlineData(NumberKind.RoutingTable, 0xfab0_0004, "routing table 0xfab00004 (New) collides with routing table 0xfab00004 (Encryption)")]
     [InlineData(NumberKind.RoutingRule, 6415u, "routing rule priority 6415 (New) collides with routing rule priority 6415 (Routing)")]
     public void Zones_meters_and_routing_numbers_have_one_owner(NumberKind kind, uint number, string problem) =>
