@@ -30,6 +30,7 @@ internal sealed class DnsInterceptor(DnsOptions options, DnsConnector connect, A
         ?? throw new InvalidOperationException("the DNS interceptor must be created on the event loop that it runs on");
 
     private readonly PacketInbox _inbox = new();
+    private readonly ClockWatch _clock = new(time);
     private readonly LossMonitor _losses = new(learner.RecordLoss, time);
     private readonly AsyncSignal _wake = new();
     private readonly ChangeSignal _leaseRenewed = new();
@@ -139,7 +140,7 @@ internal sealed class DnsInterceptor(DnsOptions options, DnsConnector connect, A
     private async Task LoadAsync(bool hasMissedAnswers, CancellationToken cancellationToken)
     {
         await recorder.LoadAsync(cancellationToken);
-        learner.Restore(projection.State, hasMissedAnswers, time.GetUtcNow());
+        learner.Restore(projection.State, hasMissedAnswers, ReadClock());
         _isLoaded = true;
         await resolvers.StartAsync(
             recorder.State.Pods.Values.SelectMany(pod => pod.All).Where(a => a.Status == DnsAnswerStatus.Valid).Select(a => a.Resolver).OfType<IpAddress>(),
@@ -184,7 +185,7 @@ internal sealed class DnsInterceptor(DnsOptions options, DnsConnector connect, A
 
     private async Task<DnsBatch> ProcessBatchAsync(IDnsChannel channel, bool renewsLease, CancellationToken cancellationToken)
     {
-        var (now, startedAt) = (time.GetUtcNow(), Elapsed);
+        var (now, startedAt) = (ReadClock(), Elapsed);
         ForgetStreamsIfLeaseLapsed();
         learner.Update(projection.State, _programmedPolicies, now);
         Volatile.Write(ref _isWoken, 0);
@@ -206,6 +207,17 @@ internal sealed class DnsInterceptor(DnsOptions options, DnsConnector connect, A
         return batch;
     }
 
+    private DateTimeOffset ReadClock()
+    {
+        var (now, stepBack) = _clock.Read();
+        if (stepBack is not { } step)
+            return now;
+
+        foreach (var pod in learner.Pods)
+            pod.OnClockStepBack(step, now);
+        return now;
+    }
+
     /// <summary>Without the lease, TCP handshakes reach the pods directly, and the agent's copies may be lost.</summary>
     private void ForgetStreamsIfLeaseLapsed()
     {
@@ -216,7 +228,7 @@ internal sealed class DnsInterceptor(DnsOptions options, DnsConnector connect, A
     private async Task ResynchronizeAsync(IDnsChannel channel, CancellationToken cancellationToken)
     {
         var flows = await channel.DumpAsync(cancellationToken);
-        var now = time.GetUtcNow();
+        var now = ReadClock();
         learner.Update(projection.State, _programmedPolicies, now);
         if (!_hasRecovered)
             learner.Recover(flows, now);

@@ -30,27 +30,27 @@ internal sealed class DnsStatus(DnsInterceptor interceptor, AnswerLearner learne
                 "no DNS resolver is trusted, because no Service in kube-system has the label k8s-app=kube-dns: name the resolvers with --dns-resolvers");
         }
 
-        if (learner.Statistics.LastUntrusted is var (at, pod, resolver) && now - at < s_reportDuration && !resolvers.Contains(resolver))
+        if (learner.Statistics.LastUntrusted is var (at, pod, resolver) && IsRecent(at) && !resolvers.Contains(resolver))
         {
             yield return ("UntrustedResolver",
                 $"pod {pod} resolves allowed names with {resolver}, which is not a trusted resolver: use the cluster's DNS, or add it to --dns-resolvers");
         }
 
-        if (learner.Statistics.LastEviction is var (evictedAt, affectedPod, limit) && now - evictedAt < s_reportDuration)
+        if (learner.Statistics.LastEviction is var (evictedAt, affectedPod, limit) && IsRecent(evictedAt))
         {
             yield return ("Evicting",
                 $"pod {affectedPod} had DNS answers evicted from its egress allowlist before they expired: "
                 + $"raise --dns-max-{(limit == AnswerChange.EvictedByNames ? "names" : "addresses")}");
         }
 
-        if (learner.Statistics.LastUnread is var (unreadAt, throttledPod) && now - unreadAt < s_reportDuration)
+        if (learner.Statistics.LastUnread is var (unreadAt, throttledPod) && IsRecent(unreadAt))
         {
             yield return ("RateLimited",
                 $"DNS answers to pod {throttledPod} exceeded the rate limit, so their addresses were not allowed: "
                 + $"the pod must resolve fewer than {AddressBudget.PerSecond} new addresses a second");
         }
 
-        if (learner.Statistics.LastLoss is var (lostAt, receiver, cause, packets) && now - lostAt < s_reportDuration)
+        if (learner.Statistics.LastLoss is var (lostAt, receiver, cause, packets) && IsRecent(lostAt))
         {
             var reason = cause == DnsLoss.Rate
                 ? "they exceeded the pod's rate limit: let it cache answers"
@@ -58,7 +58,7 @@ internal sealed class DnsStatus(DnsInterceptor interceptor, AnswerLearner learne
             yield return ("AnswersLost", $"DNS answers to pod {receiver} were lost on the way to the agent (most recently {packets}), because {reason}");
         }
 
-        if (learner.Pods.Where(p => p.Watched is not null && now - p.LastUnframed?.At < s_reportDuration).MaxBy(p => p.LastUnframed?.At) is { } client)
+        if (learner.Pods.Where(p => p.Watched is not null && IsRecent(p.LastUnframed?.At)).MaxBy(p => p.LastUnframed?.At) is { } client)
         {
             yield return ("UnreadConnection", $"DNS answers to pod {client.Pod} were not read, because the agent had missed part of its TCP connection to "
                 + $"{client.LastUnframed?.Resolver}: if the pod still uses that connection, let it reconnect");
@@ -66,5 +66,8 @@ internal sealed class DnsStatus(DnsInterceptor interceptor, AnswerLearner learne
 
         if (recorder.Fault is { } journalFault)
             yield return ("JournalFault", $"DNS answers can't be journalled: {journalFault}");
+
+        // A time is in the future after the clock has stepped back.
+        bool IsRecent(DateTimeOffset? time) => (now - time)?.Duration() < s_reportDuration;
     }
 }

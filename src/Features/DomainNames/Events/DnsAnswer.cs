@@ -31,6 +31,9 @@ public sealed record DnsAnswer(
     [JsonIgnore]
     public IEnumerable<string> Names => Aliases.Prepend(Name);
 
+    /// <summary>The same answer by a clock that shows an earlier time.</summary>
+    public DnsAnswer Backdate(TimeSpan step) => this with { At = At - step, Expires = Expires - step, AliasesExpire = AliasesExpire - step };
+
     // ImmutableArray compares by reference, but this record needs value equality.
     public bool Equals(DnsAnswer? other) => other is not null && Aliases.SequenceEqual(other.Aliases) && AliasesExpire == other.AliasesExpire
         && (Key, Resolver, At, TtlSeconds, Expires, Status) == (other.Key, other.Resolver, other.At, other.TtlSeconds, other.Expires, other.Status);

@@ -32,7 +32,7 @@ public sealed record TrafficLoss(NodeName Node, TrafficLossKind Kind, DateTimeOf
         TrafficLossCause.Size => $"deleted {Count} records of its busiest clients{(MayHideConnections ? "" : "' failed attempts")}, above --flow-records-size",
         TrafficLossCause.Damage => "lost its records, because their file was damaged, emptied or deleted",
         TrafficLossCause.PortReuse => "may have counted too few connections of a client that reused its source ports quickly",
-        TrafficLossCause.Lookups => $"did not read {Count} DNS answers, above a pod's limits; failed lookups may be missing",
+        TrafficLossCause.Lookups => $"did not read {Count} DNS answers, so failed lookups may be missing",
     };
 
     private string KindDescription => Kind switch

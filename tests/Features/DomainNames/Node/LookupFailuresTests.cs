@@ -174,6 +174,19 @@ public sealed class LookupFailuresTests
     }
 
     [Fact]
+    public void A_loss_while_the_clock_was_ahead_hides_nothing_afterwards()
+    {
+        _failures.OnLoss(Port, _now += TimeSpan.FromDays(30), answers: 1);
+        Wait(1);
+        _now -= TimeSpan.FromDays(30);
+        Wait(10);
+
+        Receive("db.*");
+
+        Assert.Equal(["1 NXDOMAIN for db"], Wait(10));
+    }
+
+    [Fact]
     public void Copies_count_as_lost_if_their_meter_has_dropped_them_or_they_have_not_arrived()
     {
         var losses = new CopyLosses();

@@ -15,7 +15,7 @@ namespace Fabric.Simulation;
 
 /// <summary>Two pods resolve names while their agent is killed between answers, flows and journal, is stopped, and hangs, and while its disk fails.</summary>
 [Trait("Feature", "domain-names")]
-public sealed class DnsSimulationTests
+public sealed partial class DnsSimulationTests
 {
     [Fact]
     public void A_released_answer_keeps_its_flow_through_crashes_and_no_other_address_has_one() => Seeds.RunParallel(
@@ -46,7 +46,7 @@ public sealed class DnsSimulationTests
         $"{nameof(DnsSimulationTests)}.{nameof(A_TCP_connection_counts_while_its_framing_is_known_and_is_reset_afterwards)}", 2,
         run => new Scenario(run).LoseFraming(v6));
 
-    private sealed class Scenario
+    private sealed partial class Scenario
     {
         private const int Steps = 300;
 
@@ -69,7 +69,7 @@ public sealed class DnsSimulationTests
         private (SimulatedProcess Process, CancellationTokenSource Stop)? _agent;
         private DnsRecorder? _recorder;
         private AnswerLearner? _learner;
-        private TimeSpan _lastRunning;
+        private TimeSpan _lastRunning, _clockOffset;
         private int _incarnation;
 
         public Scenario(SimulationRun run)
@@ -351,6 +351,7 @@ public sealed class DnsSimulationTests
         {
             var (process, stop) = (_run.Loop.Start($"agent.{++_incarnation}"), new CancellationTokenSource());
             _agent = (process, stop);
+            process.Time.StepWallClock(_clockOffset);
             _ = process.Run(async () =>
             {
                 var (time, own, loggers) = (process.Time, new MemoryJournal(), new TraceLogger(process, _ => false));

@@ -40,6 +40,15 @@ internal sealed class AliasCache(int maxTargets, Func<string, bool> isAllowed)
             Add(name, target, expires, now);
     }
 
+    public void OnClockStepBack(TimeSpan step)
+    {
+        foreach (var links in _byTarget.Values)
+        {
+            for (var index = 0; index < links.Count; index++)
+                links[index] = links[index] with { Expires = links[index].Expires - step };
+        }
+    }
+
     /// <summary>The answers that the pod can put together from this one and its cached records.</summary>
     public List<DnsAnswer> Derive(DnsAnswer answer, DateTimeOffset now)
     {

@@ -62,8 +62,11 @@ internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Fu
             var table = _pods[attachment].Answers;
             // Remove no expired answer for a while: until conntrack has been listed, any of them may still have a connection.
             table.RetainUntil = now + TimeSpan.FromSeconds(UnknownTtlSeconds);
-            foreach (var answer in pod.All.OrderBy(answer => answer.At))
+            foreach (var stored in pod.All.OrderBy(answer => answer.At))
             {
+                var answer = WithoutFutureTimes(stored, now);
+                if (answer != stored)
+                    recorder.Record(attachment, pod.Pod, answer, AnswerChange.Set);
                 table.Add(answer);
                 _pods[attachment].Aliases.Restore(answer, now);
             }
@@ -205,6 +208,14 @@ internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Fu
     private PodRef SandboxOf(WatchedPod pod) => _inputs.Latest.Ports[pod.Attachment].Request!.Pod!;
 
     private DateTimeOffset ExpiryOf(int ttlSeconds, DateTimeOffset now) => now + TimeSpan.FromSeconds(ttlSeconds) + options.GracePeriod;
+
+    /// <summary>Corrects an answer that was journalled, or extended by an agent's start, while the clock was ahead.</summary>
+    private DnsAnswer WithoutFutureTimes(DnsAnswer stored, DateTimeOffset now)
+    {
+        var answer = stored.At > now ? stored.Backdate(stored.At - now) : stored;
+        var latest = ExpiryOf(Math.Max(answer.TtlSeconds, UnknownTtlSeconds), now);
+        return answer.Expires > latest ? answer with { Expires = latest } : answer;
+    }
 
     /// <summary>Reports failed lookups on arrival, so that neither the pod's rate limit nor an untrusted resolver hides an answer.</summary>
     private QueuedPacket Read(PodLearner pod, ReceivedPacket received, IpPacket packet)

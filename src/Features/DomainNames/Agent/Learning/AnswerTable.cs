@@ -156,6 +156,19 @@ internal sealed class AnswerTable(int maxNames, int maxAddresses, Action<DnsAnsw
         }
     }
 
+    /// <summary>Moves the deadlines with the wall clock, so that each valid answer keeps the time that it had left.</summary>
+    public void OnClockStepBack(TimeSpan step, DateTimeOffset now)
+    {
+        RetainUntil = RetainUntil > now ? RetainUntil - step : RetainUntil;
+        foreach (var entry in _entries.Values)
+        {
+            entry.ConnectedAt = entry.ConnectedAt > now ? now : entry.ConnectedAt;
+            if (entry.Answer.Status == DnsAnswerStatus.Valid || entry.Answer.At > now)
+                entry.Answer = entry.Answer.Backdate(step);
+            Report(entry);
+        }
+    }
+
     public bool IsDue(DateTimeOffset now) => _byDeadline.Min?.Due <= now;
 
     private DateTimeOffset DeadlineOf(Entry entry) => entry.Answer.Status == DnsAnswerStatus.Valid ? entry.Answer.Expires
@@ -173,7 +186,9 @@ internal sealed class AnswerTable(int maxNames, int maxAddresses, Action<DnsAnsw
         var earlier = entry.Answer;
         var isSame = earlier.Status == answer.Status && earlier.Aliases.SequenceEqual(answer.Aliases) && earlier.Resolver.HasValue == answer.Resolver.HasValue;
         // A client may still use an earlier answer with a longer TTL.
-        entry.Answer = earlier.Status == answer.Status && earlier.Expires > answer.Expires ? answer with { Expires = earlier.Expires } : answer;
+        entry.Answer = earlier.Status == answer.Status && earlier.Expires > answer.Expires
+            ? answer with { Expires = earlier.Expires, TtlSeconds = Math.Max(earlier.TtlSeconds, answer.TtlSeconds) }
+            : answer;
         UpdateRank(entry);
         // Such a renewal need not be journalled: after a restart, the answer is extended by the last reported TTL.
         if (isSame && answer.TtlSeconds <= entry.ReportedTtlSeconds)

@@ -69,6 +69,14 @@ internal sealed class PodLearner
         _changed.UnionWith(Answers.Addresses);
     }
 
+    /// <inheritdoc cref="AnswerTable.OnClockStepBack"/>
+    public void OnClockStepBack(TimeSpan step, DateTimeOffset now)
+    {
+        Answers.OnClockStepBack(step, now);
+        Aliases.OnClockStepBack(step);
+        UnwatchedAt -= step;
+    }
+
     /// <summary>Extracts a resolver's messages. Call it on arrival, so that a packet that is skipped later leaves no gap in its stream.</summary>
     public QueuedPacket Read(ReceivedPacket received, IpPacket packet, bool isTrusted)
     {

@@ -28,7 +28,7 @@ public sealed class LookupFailures
     private readonly LookupQueue _queue = new();
     private readonly Dictionary<uint, List<NameSearch>> _searches = [];
     private readonly Dictionary<uint, DateTimeOffset> _lostAt = [];
-    private DateTimeOffset _interruptedAt;
+    private DateTimeOffset _interruptedAt, _takenAt;
     private long _lost;
     private int _count;
 
@@ -45,6 +45,9 @@ public sealed class LookupFailures
     public IReadOnlyList<LookupFailure> TakeConfirmed(DateTimeOffset now)
     {
         var (answers, dropped) = _queue.Take();
+        if (_takenAt - now > s_retryWait)
+            OnClockStepBack(now, answers);
+        _takenAt = now;
         foreach (var (port, count) in dropped)
             OnLoss(port, now, count);
         answers.ForEach(Add);
@@ -86,6 +89,17 @@ public sealed class LookupFailures
 
     /// <summary>Reports that any pod's answers may have been missed until now.</summary>
     internal void OnInterruption(DateTimeOffset now) => _interruptedAt = now;
+
+    /// <summary>Starts over, because searches and losses with future times would never end.</summary>
+    private void OnClockStepBack(DateTimeOffset now, List<LookupAnswer> queued)
+    {
+        _lost += _count + queued.RemoveAll(answer => answer.At > now);
+        (_count, _interruptedAt) = (0, now);
+        _searches.Clear();
+        _lostAt.Clear();
+        if (LossesKnownUntil != DateTimeOffset.MaxValue)
+            LossesKnownUntil = now;
+    }
 
     /// <returns>Whether to keep the search. A reported one is kept while the client repeats it, so that it is never seen from the middle.</returns>
     private bool Evaluate(uint port, NameSearch search, DateTimeOffset now, List<LookupFailure> confirmed)
