@@ -68,7 +68,7 @@ public sealed class AgentReadiness(
         if (AwaitsRebuild)
         {
             return NotAvailable("the journal was lost, so the pods keep their flows until the agent has read the Kubernetes API and the cluster store again"
-                + (store.Fault is { } storeFault ? $": {storeFault}" : ""));
+                + (store.Fault is { } storeFault ? $": {storeFault}" : "; fabric status shows what it can't read, for example for lack of a right"));
         }
         if (membership.RemovalReason is { } removal)
             return NotAvailable($"this node was removed from the cluster ({removal}); it joins again once the cluster store answers");
