@@ -24,6 +24,12 @@ internal sealed class PolicyEventSamples : IEventSamples
             ],
             Sets = [Set("from API server", "172.30.0.9/32"), Set("from nodes", "172.30.0.1/32"), Set("from outside 192.0.2.0/24", "192.0.2.0/24")],
         },
+        ["policies-changed-2.protection"] = Policies() with
+        {
+            Sets = [new PeerSetChanged("10.0.0.0/8 except 10.1.0.0/16", [PolicyPeer.Parse("10.0.0.0/8"), PolicyPeer.Parse("except 10.1.0.0/16")], [])],
+            Pods = [new PodPolicies("default", "db", null, false, true, false, []) { OverBudgetPolicies = [new PolicyRef("TrafficPolicy", "default", "db")] }],
+            DeletedPods = ["5b0c7a1e-3f4d-4c7b-9a52-0d6e8f1a2b3c"],
+        },
     };
 
     private static PeerSetChanged Set(string name, string member) => new(name, [PolicyPeer.Parse(member)], []);
