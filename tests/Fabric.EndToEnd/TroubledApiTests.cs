@@ -61,10 +61,11 @@ public sealed class TroubledApiTests(TroubledApiLab lab) : IClassFixture<Trouble
         const string Mac = "02:00:00:00:00:77";
         var node = lab.First;
         using var known = await NewPodAsync("known", ("fabric.cni.dev/mac", Mac));
+        await lab.CreateNetworkAsync("kept", "subnets: [{cidr: 10.19.0.0/24}, {cidr: 'fd19::/64'}]");
+        using var member = await lab.RunPodAsync(node, await lab.PutPodAsync(node, "member", ("fabric.cni.dev/network", "kept")));
         await known.AddAsync();
-        var file = Path.Combine(Path.GetDirectoryName(node.JournalPath)!, "pod-annotations.json");
-        await LabWait.UntilAsync(async () => File.Exists(file) && (await File.ReadAllTextAsync(file)).Contains(Mac, StringComparison.Ordinal),
-            "the pod is stored", Long);
+        var file = Path.Combine(Path.GetDirectoryName(node.JournalPath)!, "pods.json");
+        await LabWait.UntilAsync(async () => File.Exists(file) && IsComplete(await File.ReadAllTextAsync(file)), "the pods are stored", Long);
         (await known.DelAsync()).MustSucceed();
         lab.Way.SetDown(true);
         try
@@ -73,17 +74,23 @@ public sealed class TroubledApiTests(TroubledApiLab lab) : IClassFixture<Trouble
             using var unknown = await NewPodAsync("unknown");
 
             await known.AddAsync();
+            (await member.DelAsync()).MustSucceed();
+            await member.AddAsync();
             var refused = await unknown.Call("ADD").RunAsync();
 
             Assert.Contains(Mac, known.Added!.Json["interfaces"]!.ToJsonString(), StringComparison.Ordinal);
+            Assert.StartsWith("10.19.0.", $"{member.Address}", StringComparison.Ordinal);
             Assert.Equal(11, (int)refused.Json["code"]!);
             (await known.DelAsync()).MustSucceed();
+            (await member.DelAsync()).MustSucceed();
         }
         finally
         {
             lab.Way.SetDown(false);
         }
         await LabWait.UntilAsync(async () => (await StatusAsync(node)).Conditions.IsEmpty, "nothing is wrong any more", Long);
+
+        static bool IsComplete(string stored) => stored.Contains(Mac, StringComparison.Ordinal) && stored.Contains("network=kept", StringComparison.Ordinal);
 
         async Task<Pod> NewPodAsync(string name, params (string, string)[] annotations)
         {

@@ -56,6 +56,9 @@ public sealed partial class ClusterOperations
         NetworkName network, AttachmentId attachment, IpAddress address, string reason, CancellationToken cancellationToken) =>
         AskNetworksAsync(new VirtualNetworks.Command.ReleaseClaim(network, Self, attachment, address, reason), cancellationToken);
 
+    public Task<AskResult> KeepNamespaceAsync(NetworkName network, string ns, CancellationToken cancellationToken) =>
+        AskNetworksAsync(new VirtualNetworks.Command.KeepNamespace(network, ns), cancellationToken);
+
     private async Task<AskResult> AskNetworksAsync(VirtualNetworks.Command command, CancellationToken cancellationToken)
     {
         if (getCluster() is not { } cluster)

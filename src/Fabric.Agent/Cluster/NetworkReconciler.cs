@@ -29,6 +29,7 @@ public sealed class NetworkReconciler(
 
     private readonly Dictionary<NetworkName, long> _idleSince = [];
     private readonly Dictionary<NetworkName, int> _handleCounts = [];
+    private readonly EarlierNetworkUsers _earlierUsers = new();
 
     /// <summary>The networks for which no request to release blocks is still in flight: the store has answered this node's latest request.</summary>
     private readonly HashSet<NetworkName> _noReleaseInFlight = [];
@@ -174,7 +175,7 @@ public sealed class NetworkReconciler(
         await ReconcileAsync(cancellationToken);
         var isRecorded = (_follower?.State?.Networks.Values ?? [])
             .Any(n => n.Allocations.ContainsKey(node.NodeUid) || n.Claims.Values.Any(claim => claim.Uid == node.NodeUid));
-        var result = _failure is null ? WorkResult.RequeueAfter(HasNetworks || isRecorded ? PollInterval : null) : WorkResult.FailedIf(_failure);
+        var result = _failure is null ? WorkResult.RequeueAfter(HasNetworks || isRecorded || _earlierUsers.IsWaiting ? PollInterval : null) : WorkResult.FailedIf(_failure);
         _failure = null;
         return result;
     }
@@ -196,7 +197,11 @@ public sealed class NetworkReconciler(
         // The cluster would reclaim any blocks that a removed node took. Continue once this node is a member again.
         if (membership.RemovalReason is not null)
             return;
-        foreach (var network in _follower?.State?.Networks.Values ?? [])
+        if (_follower?.State is not { } cluster)
+            return;
+        foreach (var (network, ns) in _earlierUsers.Update(projection.State, cluster, projection.Journal.Level))
+            RecordFailure(await CallStoreAsync((c, t) => c.KeepNamespaceAsync(network, ns, t), cancellationToken));
+        foreach (var network in _follower.State.Networks.Values)
             await _locks.RunAsync(network.Name, () => SyncWithClusterAsync(network, cancellationToken));
     }
 

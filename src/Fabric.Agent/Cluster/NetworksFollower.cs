@@ -18,7 +18,7 @@ public sealed class NetworksFollower(NodeParameters node)
     {
         VirtualNetworkEvent.BlocksAllocated allocated => allocated.NodeUid == node.NodeUid,
         VirtualNetworkEvent.BlocksReleased returned => returned.NodeUid == node.NodeUid,
-        VirtualNetworkEvent.BlockQuarantineEnded => false,
+        VirtualNetworkEvent.BlockQuarantineEnded or VirtualNetworkEvent.NamespaceKept => false,
         VirtualNetworkEvent.AddressClaimed claimed => claimed.NodeUid == node.NodeUid,
         VirtualNetworkEvent.ClaimReleased released => released.NodeUid == node.NodeUid,
         _ => true,

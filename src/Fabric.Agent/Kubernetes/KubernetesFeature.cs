@@ -40,7 +40,7 @@ internal static class KubernetesFeature
         .AddSingleton(FlowOwnerKind.Of(PodObject.Resource)).AddSingleton(FlowOwnerKind.Of(NetworkObject.Resource))
         .AddPart<FlowRefusalEvents>();
 
-    public static IServiceCollection AddStoredAnnotations(this IServiceCollection services) => services.AddPart(s =>
-        s.GetRequiredService<KubernetesLink>().StoredAnnotations =
-            s.Create<StoredAnnotations>(Path.Combine(s.GetRequiredService<StateDirectory>().Path, StoredAnnotations.FileName)));
+    public static IServiceCollection AddStoredPods(this IServiceCollection services) => services.AddPart(s =>
+        s.GetRequiredService<KubernetesLink>().StoredPods =
+            s.Create<StoredPods>(Path.Combine(s.GetRequiredService<StateDirectory>().Path, StoredPods.FileName)));
 }

@@ -39,7 +39,7 @@ public sealed class KubernetesLink : IKubernetesLink, IAgentPart
         _annotations = new PodAnnotationReader(
             api, _pods, (pod, message) => _events.Report(pod, PodEvents.AnnotationsIgnored, message), time, loggers.CreateLogger<PodAnnotationReader>())
         {
-            FindStored = uid => StoredAnnotations?.Find(uid),
+            FindStored = uid => StoredPods?.Find(uid)?.Annotations,
             IsAttached = attachment => state().Ports.GetValueOrDefault(attachment)?.Stage == PortStage.Ready,
         };
         _annotations.Start();
@@ -48,7 +48,7 @@ public sealed class KubernetesLink : IKubernetesLink, IAgentPart
     public bool StartsBeforeRecovery => true;
 
     /// <summary>Null if the agent has no state directory.</summary>
-    public StoredAnnotations? StoredAnnotations { get; set; }
+    public StoredPods? StoredPods { get; set; }
 
     /// <summary>The ADD step that reads pod annotations.</summary>
     public IAddStep AnnotationReader => _annotations;

@@ -22,7 +22,7 @@ namespace Fabric.Agent.Kubernetes;
 /// </remarks>
 internal sealed class NetworkAdmission(
     IEnumerable<NetworkObjectKinds> kinds, NetworkReconciler networks, KnownNamespaces namespaces, NodeProjection projection, NodeOptions options,
-    TimeProvider time) : IAgentPart, IAddStep
+    KubernetesLink link, TimeProvider time) : IAgentPart, IAddStep
 {
     /// <summary>How long an ADD waits for the first lists, or for a namespace that was created together with its pod.</summary>
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(5);
@@ -55,6 +55,18 @@ internal sealed class NetworkAdmission(
             return null;
         if (request.Configuration.VirtualNetwork is not { } name)
             return CheckDefaultNetwork(request, pod);
+        var error = await CheckVirtualNetworkAsync(request, pod, name, sandbox, cancellationToken);
+        return error is { Code: CniErrorCode.TryAgainLater } && WasAttached(request, pod, name) ? null : error;
+    }
+
+    /// <summary>Whether this pod had the same interface before a reboot. Like a running pod, it keeps that while its grant can't be read.</summary>
+    private bool WasAttached(CniRequest request, PodRef pod, NetworkName network) =>
+        projection.State.Networks.GetValueOrDefault(network) is { } joined
+        && link.StoredPods?.Find(pod.Uid)?.Interfaces.Contains(StoredPod.InterfaceKey(joined.Vni, request.Configuration.Digest)) == true;
+
+    private async Task<CniError?> CheckVirtualNetworkAsync(
+        CniRequest request, PodRef pod, NetworkName name, Sandbox sandbox, CancellationToken cancellationToken)
+    {
         _needed.Raise();
         var result = await networks.ReadAsync(name, cancellationToken);
         if (result is not AskResult.Replied { Reply: VirtualNetworks.Reply.Found { Network: var network } })
@@ -82,7 +94,7 @@ internal sealed class NetworkAdmission(
             return Wait(request, $"{unread.Kind} can't be read from the Kubernetes API: {unread.Cache.Fault?.Reason ?? "no answer"}");
         var access = owner?.Access ?? NetworkAccess.Unset;
         var place = owner is null ? $"in a new Network object with the name and subnets of {network.Name}" : $"of {Describe(owner.Ref)}";
-        if (access.NamespacesOf(network) is not { } selector)
+        if (access.NamespacesOf(network, projection.Journal.Level) is not { } selector)
             return Refuse(request, $"may not join network {network.Name}, which admits no pod: {access.Fault ?? $"set {access.SelectorField} {place}"}");
         if (LabelsFor(selector, pod.Namespace) is not { } labels)
             return Wait(request, $"the labels of the namespace {pod.Namespace} have not been read from the Kubernetes API");

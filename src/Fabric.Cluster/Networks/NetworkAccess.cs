@@ -1,4 +1,5 @@
 using Fabric.Kubernetes.Pods;
+using Fabric.Messages;
 
 namespace Fabric.Cluster;
 
@@ -13,8 +14,8 @@ public sealed record NetworkAccess(string SelectorField, string StaticAddressesF
     /// <summary>Null if the object sets no selector.</summary>
     public LabelSelector? Selector { get; init; }
 
-    /// <summary>The namespaces that a restricted network admits without a selector; null for none.</summary>
-    public LabelSelector? DefaultSelector { get; init; }
+    /// <summary>The object's own namespace, which is admitted without a selector; null for a cluster-scoped object.</summary>
+    public string? OwnNamespace { get; init; }
 
     /// <summary>Null if the object does not say.</summary>
     public bool? StaticAddresses { get; init; }
@@ -23,11 +24,18 @@ public sealed record NetworkAccess(string SelectorField, string StaticAddressesF
     public string? Fault { get; init; }
 
     /// <summary>The namespaces whose pods may join; null for none.</summary>
-    public LabelSelector? NamespacesOf(VirtualNetworks.Network network)
+    /// <param name="formatLevel">Until the upgrade is final, the nodes still collect the namespaces that use a network of an earlier release.</param>
+    public LabelSelector? NamespacesOf(VirtualNetworks.Network network, int formatLevel = FormatLevel.Newest)
     {
         if (Fault is not null)
             return null;
-        return Selector ?? (network.IsRestricted ? DefaultSelector : LabelSelector.All);
+        if (Selector is not null)
+            return Selector;
+        if (!network.IsRestricted && formatLevel < FormatLevel.NetworkGrants)
+            return LabelSelector.All;
+        var kept = network.KeptNamespaces ?? [];
+        var names = OwnNamespace is null ? kept : kept.Add(OwnNamespace);
+        return names.IsEmpty ? null : new LabelSelector([new LabelRequirement(NamespaceLabels.Name, LabelOperator.In, [.. names])]);
     }
 
     /// <summary>Whether pods may choose their address and MAC.</summary>

@@ -51,7 +51,7 @@ internal sealed class NetworkEvaluator(NetworkObservation observed, VirtualNetwo
         if (observed.Desired.Matches(existing) && observed.Desired.Routing != NetworkRouting.Isolated && !existing.IsRouted)
             return WithStatus(NotRouted, NotRoutedMessage(existing), isReady: true);
         if (observed.Desired.Matches(existing))
-            return WithStatus("Created", $"network {observed.Name} has VNI {existing.Vni} and {Cidrs(existing)}{ClosedNote(existing)}", isReady: true);
+            return WithStatus("Created", $"network {observed.Name} has VNI {existing.Vni} and {Cidrs(existing)}{AccessNote(existing)}", isReady: true);
         var settings = existing.Describe();
         return IsOwned
             ? WithStatus("SpecImmutable", $"network {observed.Name} stays as it was created, with {settings}, since a network is immutable: "
@@ -60,8 +60,13 @@ internal sealed class NetworkEvaluator(NetworkObservation observed, VirtualNetwo
                 + $"choose another name, or delete it with 'kubectl fabric network delete {observed.Name}'");
     }
 
-    private string ClosedNote(VirtualNetworks.Network existing) =>
-        observed.Access.NamespacesOf(existing) is null ? $", but admits no pod: {observed.Access.Remedy}" : "";
+    private string AccessNote(VirtualNetworks.Network existing)
+    {
+        var access = observed.Access;
+        if (!existing.IsRestricted && access is { Selector: null, Fault: null })
+            return $"; once the upgrade is finalized, it admits only the namespaces that have used it, unless you {access.Remedy}";
+        return access.NamespacesOf(existing) is null ? $", but admits no pod: {access.Remedy}" : "";
+    }
 
     private string NotRoutedMessage(VirtualNetworks.Network existing) => state.FindRoutedOverlap(existing.Name, existing.Subnets) is { } other
         ? $"network {existing.Name} exists, but is not routed, because its subnets overlap those of network {other.Name}, {Cidrs(other)}: "

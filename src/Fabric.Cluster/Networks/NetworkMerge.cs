@@ -48,8 +48,13 @@ internal static class NetworkMerge
         }
 
         var quarantined = merge.MergeEntries(n => n.Quarantined).RemoveRange(allocations.Values.SelectMany(h => h.Blocks));
-        // A state that was derived from a node's journal only assumes that the network is restricted.
-        return merge.Replica with { Allocations = allocations, Claims = claims, Quarantined = quarantined, IsRestricted = merge.Stored.IsRestricted };
+        return merge.Replica with
+        {
+            Allocations = allocations, Claims = claims, Quarantined = quarantined,
+            // A state that was derived from a node's journal only assumes that the network is restricted.
+            IsRestricted = merge.Stored.IsRestricted,
+            KeptNamespaces = merge.Stored.KeptNamespaces?.Union(merge.Replica.KeptNamespaces ?? []) ?? merge.Replica.KeptNamespaces,
+        };
 
         string Conflict(string addresses, NodeName kept, NodeName lost) =>
             $"{addresses} of network {name} was assigned to node {kept} and to node {lost}; {kept} keeps it: recreate the network's pods on {lost}";

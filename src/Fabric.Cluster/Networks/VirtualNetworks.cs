@@ -70,6 +70,9 @@ public sealed class VirtualNetworks : IReplicatedEntity<VirtualNetworks.State>
         public sealed record ReleaseClaim(
             NetworkName Network, NodeRef Node, AttachmentId Attachment, IpAddress Address, string Reason) : Command;
 
+        /// <summary>Records a namespace whose pods used a network before it needed grants.</summary>
+        public sealed record KeepNamespace(NetworkName Network, string Namespace) : Command;
+
         /// <summary>Releases the blocks and claims of removed nodes in all networks.</summary>
         public sealed record FreeNodes(ImmutableArray<NodeRef> Nodes, string Reason) : Command;
 
@@ -135,9 +138,20 @@ public sealed class VirtualNetworks : IReplicatedEntity<VirtualNetworks.State>
         /// <summary>Whether the cluster's router connects this network to all other routed networks.</summary>
         public bool IsRouted { get; init; }
 
-        /// <summary>Whether pods get only what its object grants (<see cref="NetworkAccess"/>). Networks of earlier releases are open by default.</summary>
+        /// <summary>Whether pods get only what its object grants (<see cref="NetworkAccess"/>). False for networks of earlier releases.</summary>
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
         public bool IsRestricted { get; init; }
+
+        /// <summary>For a network of an earlier release: the namespaces that used it before it needed grants; null for none.</summary>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+        public ImmutableSortedSet<string>? KeptNamespaces
+        {
+            get;
+            init => field = value?.WithComparer(StringComparer.Ordinal);
+        }
+
+        /// <summary>Whether a namespace that used this network has yet to be added to <see cref="KeptNamespaces"/>.</summary>
+        public bool HasYetToKeep(string ns) => !IsRestricted && KeptNamespaces?.Contains(ns) != true;
 
         /// <summary>Whether this network satisfies the requested routing mode.</summary>
         public bool Satisfies(NetworkRouting desired) => desired == NetworkRouting.RoutedIfDisjoint || desired == NetworkRouting.Routed == IsRouted;
@@ -207,6 +221,8 @@ public sealed class VirtualNetworks : IReplicatedEntity<VirtualNetworks.State>
             ? [new VirtualNetworkEvent.ClaimReleased(
                 release.Network, release.Address, claim.Node, claim.Uid, claim.Attachment, release.Reason)]
             : []),
+        Command.KeepNamespace keep =>
+            Done(Find(state, keep.Network)?.HasYetToKeep(keep.Namespace) == true ? [new VirtualNetworkEvent.NamespaceKept(keep.Network, keep.Namespace)] : []),
         Command.FreeNodes free => Free(state, free, at),
         Command.EndQuarantine end => EndQuarantine(state, end),
         Command.Purge purge => Done(state.Deleted.Contains(purge.Network)
@@ -226,6 +242,7 @@ public sealed class VirtualNetworks : IReplicatedEntity<VirtualNetworks.State>
             ChosenVnis = x.IsVniChosen ? state.ChosenVnis.Add(x.Vni) : state.ChosenVnis,
             Deleted = state.Deleted.Remove(new DeletedNetwork(x.Network, x.Vni)),
         },
+        VirtualNetworkEvent.NamespaceKept x => UpdateNetwork(state, x, n => n with { KeptNamespaces = (n.KeptNamespaces ?? []).Add(x.Namespace) }),
         VirtualNetworkEvent.NetworkDeleted x => state with
         {
             Networks = state.Networks.Remove(x.Network),

@@ -34,5 +34,6 @@ namespace Fabric.Messages;
 [JsonSerializable(typeof(VirtualNetworkEvent.BlockQuarantineEnded))]
 [JsonSerializable(typeof(VirtualNetworkEvent.AddressClaimed))]
 [JsonSerializable(typeof(VirtualNetworkEvent.ClaimReleased))]
+[JsonSerializable(typeof(VirtualNetworkEvent.NamespaceKept))]
 [JsonSerializable(typeof(StreamRebuilt))]
 public sealed partial class ClusterEventJson : JsonSerializerContext;

@@ -47,6 +47,7 @@ public static class ClusterEvents
         .Add("network-blocks-rested/1", ClusterEventJson.Default.BlockQuarantineEnded)
         .Add("network-address-claimed/1", ClusterEventJson.Default.AddressClaimed)
         .Add("network-claim-released/1", ClusterEventJson.Default.ClaimReleased)
+        .Add("network-namespace-kept/1", ClusterEventJson.Default.NamespaceKept, FormatLevel.NetworkGrants)
         // Stored in a snapshot and never appended to a cluster stream, so it needs no new format level.
         .Add("stream-rebuilt/1", ClusterEventJson.Default.StreamRebuilt, level: 3);
 }

@@ -27,6 +27,14 @@ public abstract record VirtualNetworkEvent : IEvent
         public override string Describe() => $"network {Network} created: VNI {Vni}, {string.Join("; ", Subnets)}{(IsRouted ? ", routed" : "")}";
     }
 
+    /// <summary>Pods of this namespace used a network of an earlier release, which needed no grant. The namespace keeps its access.</summary>
+    public sealed record NamespaceKept(NetworkName Network, [property: Redact(Sensitive.Namespace)] string Namespace) : VirtualNetworkEvent
+    {
+        public override NetworkName Network { get; init; } = Network;
+
+        public override string Describe() => $"namespace {Namespace} keeps its access to network {Network}";
+    }
+
     /// <summary>No node held a block or an address of the network when it was deleted.</summary>
     public sealed record NetworkDeleted(NetworkName Network, Vni Vni) : VirtualNetworkEvent
     {

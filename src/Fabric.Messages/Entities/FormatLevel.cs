@@ -12,6 +12,9 @@ public static class FormatLevel
     /// <summary>From this level on, agents publish their host ports, and accept the external clients that other nodes relay.</summary>
     public const int Relays = 6;
 
+    /// <summary>From this level on, the virtual networks of earlier releases need grants too.</summary>
+    public const int NetworkGrants = 6;
+
     /// <summary>The highest level that this version reads.</summary>
     public const int Newest = 6;
 }

@@ -65,7 +65,7 @@ public static class AgentFeatures
     {
         services.AddHostDrivers().AddHostWatch().AddPart<MountWatch>();
         if (options.Kubernetes is not null)
-            services.AddStoredAnnotations();
+            services.AddStoredPods();
         if (options.MetricsAddress is not null)
             services.AddSingleton(s => new NodeMetrics(s.GetRequiredService<AgentIdentity>().Version));
         if (options.UsesRemoting)

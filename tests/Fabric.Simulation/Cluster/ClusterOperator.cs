@@ -72,6 +72,8 @@ internal sealed class ClusterOperator(SimulationRun run, SimulatedCluster cluste
     public Task CreateAsync(NetworkName network, NetworkSubnet subnet) => run.Loop.Run(() => InsistAsync(
         $"create {network}", o => o.CreateNetworkAsync(network, null, [subnet], isRouted: false, CancellationToken.None)));
 
+    public Task FinalizeAsync() => run.Loop.Run(() => InsistAsync("finalize", o => o.FinalizeUpgradeAsync(CancellationToken.None)));
+
     private void Permit(SimulatedMachine machine)
     {
         cluster.Ledger.MayBeFreed.Add(machine.Uid);

@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using System.Text.Json.Nodes;
+using Fabric.Actors;
 using Fabric.Agent.CniSpec;
 using Fabric.Cluster;
-using Fabric.Kubernetes.Pods;
 using Fabric.Messages;
 using Fabric.Messages.Cni;
 using static Fabric.Simulation.PoolWorld;
@@ -110,16 +110,56 @@ public sealed class NetworkAdmissionTests
     });
 
     [Fact]
-    public void A_network_of_the_last_release_stays_open_until_its_object_restricts_it()
+    public void A_network_of_the_last_release_keeps_the_namespaces_that_used_it_and_admits_no_others() => Play(world =>
     {
-        var stored = """{"network":"blue","vni":"4096","isVniChosen":false,"subnets":[]}"""u8;
-        Assert.True(ClusterEvents.Catalog.TryDecode("network-created/1", stored, out var created));
-        var entity = new VirtualNetworks();
-        var network = entity.Evolve(entity.Initial, created).Networks[s_blue];
-        var restricted = NetworkAccess.Unset with { Selector = LabelSelector.Of("team", "blue"), StaticAddresses = false };
+        CreateAsLastRelease(world);
+        PutNetwork(world, "", "subnets: [{cidr: 10.9.0.0/24}]");
+        world.AwaitStatus("networks", "blue", "it admits only the namespaces that have used it, unless you set spec.namespaceSelector");
+        world.Add(PodOf(world, "shop", 0));
+        var job = world.Add(PodOf(world, "nightly", 1));
+        world.Pass(10);
+        world.Stop(job);
+        world.Pass(600);
 
-        Assert.Equal((LabelSelector.All, true), (NetworkAccess.Unset.NamespacesOf(network), NetworkAccess.Unset.AllowsStaticAddresses(network)));
-        Assert.Equal((restricted.Selector, false), (restricted.NamespacesOf(network), restricted.AllowsStaticAddresses(network)));
+        world.Finish(world.Operator.FinalizeAsync);
+        world.Pass(30);
+
+        world.Add(PodOf(world, "shop", 2));
+        world.Add(PodOf(world, "nightly", 2));
+        world.MustRefuse(PodOf(world, "stranger", 2), 7, "select the namespace stranger in spec.namespaceSelector of Network blue");
+
+        PutNetwork(world, "namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: guest}}", "subnets: [{cidr: 10.9.0.0/24}]");
+        world.Add(PodOf(world, "guest", 0));
+        world.MustRefuse(PodOf(world, "shop", 0), 7, "select the namespace shop");
+
+        world.Pass(10);
+        PutNetwork(world, "", "subnets: [{cidr: 10.9.0.0/24}]");
+        world.MustRefuse(PodOf(world, "guest", 0), 7, "select the namespace guest");
+    });
+
+    private static void CreateAsLastRelease(PoolWorld world)
+    {
+        var stream = VirtualNetworks.Id("fabric");
+        var envelope = new EventEnvelope
+        {
+            Stream = stream, SequenceNr = 1, CommitId = new CommitId("node-00", 1, 1), Hlc = default, WallTime = DateTimeOffset.UnixEpoch,
+            Manifest = "network-created/1", Correlation = CorrelationId.None, Crc32C = 0,
+            Payload = """
+                {"network":"blue","vni":"4096","isVniChosen":false,"subnets":[{"cidr":"10.9.0.0/24","gateway":"10.9.0.1","excluded":[],"blockPrefixLength":26}]}
+                """u8.ToArray(),
+        };
+        Assert.True(ClusterEvents.Catalog.TryDecode(envelope.Manifest, envelope.Payload.Span, out var created));
+        var append = new Append(stream, 0, [envelope.WithChecksum() with { Event = created }], Durability.Synced, []);
+        world.Cluster.Store.Written(append);
+        world.Finish(async () => await world.Cluster.Store.Disk.AppendAsync(append, CancellationToken.None));
+    }
+
+    /// <summary>A pod whose CNI configuration names the network.</summary>
+    private static Sandbox PodOf(PoolWorld world, string ns, int node)
+    {
+        var sandbox = world.Schedule($"{ns}-{node}", node, "web");
+        (sandbox.State.Object, sandbox.State.Network) = (sandbox.Pod with { Namespace = ns }, s_blue);
+        return sandbox;
     }
 
     private static void PutNetwork(PoolWorld world, string access, string subnets = BlueSubnets)

@@ -14,7 +14,7 @@ internal static partial class Ovn4nfvAccessReader
     {
         var access = new NetworkAccess($"the annotation {SelectorKey}", $"the annotation {StaticAddressesKey}")
         {
-            DefaultSelector = LabelSelector.Of(NamespaceLabels.Name, metadata.Namespace!),
+            OwnNamespace = metadata.Namespace,
         };
         var selector = metadata.Annotations?.GetValueOrDefault(SelectorKey)?.Trim();
         if (selector is not null && !SelectorRegex().IsMatch(selector))
