@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Fabric.Actors;
 using Fabric.Agent.Kubernetes;
 using Fabric.Entities;
 using Fabric.Kubernetes.Pods;
@@ -80,11 +81,18 @@ internal sealed class LocalPolicyPods(TimeProvider time, Action<PodInfo> set, Ac
     public void OnPodUpdated(PodSummary summary) =>
         Update((summary.Namespace, summary.Name), entry => entry with { Summary = summary, IsPlaceholder = false, IsWatched = !summary.HasEnded });
 
-    /// <summary>The pod has left the watch.</summary>
+    /// <summary>Raised when a Pod has left the watch while its sandbox still runs. It is then among the <see cref="PodsWithoutLabels"/>.</summary>
+    public ChangeSignal Orphaned { get; } = new();
+
+    /// <summary>The pod has left the watch. That may be stale, so its labels stay in effect until a request has confirmed the deletion.</summary>
     public void OnPodRemoved(string ns, string name)
     {
-        if (_pods.ContainsKey((ns, name)))
-            Update((ns, name), entry => entry with { IsWatched = false });
+        if (_pods.GetValueOrDefault((ns, name)) is not { } removed)
+            return;
+        var isOrphaned = removed.IsAttached && removed.Sandboxes.All(NeedsPodObject);
+        Update((ns, name), entry => entry with { IsWatched = false, IsPlaceholder = entry.IsPlaceholder || isOrphaned });
+        if (isOrphaned)
+            Orphaned.Raise();
     }
 
     /// <summary>Records a pod that was requested because it is about to be attached.</summary>
@@ -175,10 +183,13 @@ internal sealed class LocalPolicyPods(TimeProvider time, Action<PodInfo> set, Ac
     {
         { Summary: null } => null,
         { IsPlaceholder: true } => entry.Summary.IsFor(sandbox) ? false : null,
-        // The API has no such Pod. Only its uids are UUIDs: a static pod need not have a Pod object.
-        { Summary.Uid: "" } => Guid.TryParseExact(sandbox.Uid, "D", out _),
+        // The API has no such Pod.
+        { Summary.Uid: "" } => NeedsPodObject(sandbox),
         _ => !entry.Summary.IsFor(sandbox),
     };
+
+    /// <summary>Only the API's uids are UUIDs. A static pod runs without a Pod object.</summary>
+    private static bool NeedsPodObject(PodRef sandbox) => Guid.TryParseExact(sandbox.Uid, "D", out _);
 
     /// <summary>The pod from the API, with the addresses of its ports.</summary>
     /// <remarks>Without a port, it keeps only those of the API's addresses that this node does not assign: another pod may have the others by now.</remarks>

@@ -216,6 +216,7 @@ internal sealed class PolicyAdmission(
                 continue;
             }
             localPods.RemoveNeverAttached();
+            var orphans = localPods.Orphaned.Count;
             TimeSpan wait;
             try
             {
@@ -228,7 +229,7 @@ internal sealed class PolicyAdmission(
                 wait = backoff.Next();
             }
             onFetched();
-            await Task.Delay(wait, time, cancellationToken);
+            await localPods.Orphaned.WaitAsync(orphans, wait, time, cancellationToken);
         }
     }
 }

@@ -152,6 +152,25 @@ public sealed class PolicyOutageTests
     });
 
     [Fact]
+    public void The_sandbox_of_a_deleted_Pod_is_closed_before_its_namespace_can_get_another_owner() => PolicyNode.Run(async node =>
+    {
+        node.PutPolicy("db", Web);
+        node.PutPod("web-0", "app: web");
+        await node.SettleAsync();
+        var old = node.PodRef("web-0");
+        await node.AddAsync(old, "10.244.1.5");
+        await node.SettleAsync();
+        Assert.Null(node.State.PoliciesOf(old, null));
+
+        node.ForceDeletePod("web-0");
+        await node.SettleAsync();
+
+        Assert.True(node.State.PoliciesOf(old, null)?.IsDeleted);
+        node.Detach(old);
+        await node.UntilAsync(s => s.IsEmpty);
+    });
+
+    [Fact]
     public void The_sandbox_of_a_deleted_Pod_does_not_lose_its_isolation_when_the_agent_restarts() => PolicyNode.Run(async node =>
     {
         node.PutPolicy("db", Web);
