@@ -205,6 +205,40 @@ public sealed class ServiceTableTests
         Assert.Equal("its number of endpoints is 10001: only 10000 are used; split the Service", $"{_services.Problems["shop/web"].Single()}");
     }
 
+    [Theory]
+    [InlineData("10.96.0.", "10.0.0.1")]
+    [InlineData("fd00:96::", "fd00::1")]
+    public void A_namespace_with_too_many_endpoints_on_its_ports_gets_fewer_and_others_keep_theirs(string prefix, string firstEndpoint)
+    {
+        var first = IpAddress.Parse(firstEndpoint);
+        ImmutableArray<EndpointDefinition> endpoints =
+            [.. Enumerable.Range(0, 1000).Select(i => new EndpointDefinition(first.Plus((UInt128)i), EndpointTraits.IsReady))];
+        PutWide("quiet", "web", 1, ports: 1);
+        PutWide("loud", "first", 2, ports: 150);
+        Assert.Equal([1000], CountsIn("loud"));
+
+        PutWide("loud", "second", 3, ports: 150);
+        Assert.Equal([512], CountsIn("loud"));
+        Assert.Equal([1000], CountsIn("quiet"));
+        Assert.Contains("only 512 are used; the namespace's Services have over", $"{_services.Problems["loud/first"].Single()}", StringComparison.Ordinal);
+
+        _services.SetService("loud", "second", null);
+        Settle();
+        Assert.Equal([1000], CountsIn("loud"));
+        Assert.Empty(_services.Problems);
+
+        IEnumerable<int> CountsIn(string ns) => _state.Frontends.Where(f => f.Namespace == ns).Select(f => f.Endpoints.Length).Distinct();
+
+        void PutWide(string ns, string name, int host, int ports)
+        {
+            ImmutableArray<PortDefinition> all = [.. Enumerable.Range(1, ports).Select(i => new PortDefinition($"p{i}", PortRange.Tcp, (ushort)i))];
+            var list = string.Join(',', all.Select(port => $$"""{"name": "{{port.Name}}", "port": {{port.Port}}}"""));
+            _services.SetService(ns, name, Read($$$"""{"metadata": {}, "spec": {"clusterIPs": ["{{{prefix}}}{{{host}}}"], "ports": [{{{list}}}]}}"""));
+            _services.SetSlice(ns, name, new SliceDefinition(name, first.IsV6, all, endpoints));
+            Settle();
+        }
+    }
+
     [Fact]
     public void A_freed_id_is_given_again_after_all_others()
     {

@@ -8,9 +8,11 @@ internal sealed class EndpointSelection
 {
     private readonly Dictionary<(IpAddress Address, ushort Port), EndpointTraits> _found = [];
     private readonly EndpointTraits _forCluster, _forLocal;
+    private readonly int _maxEndpoints;
 
-    public EndpointSelection(IEnumerable<SliceDefinition> slices, PortDefinition port, bool isV6)
+    public EndpointSelection(IEnumerable<SliceDefinition> slices, PortDefinition port, bool isV6, int maxEndpoints)
     {
+        _maxEndpoints = maxEndpoints;
         foreach (var slice in slices.Where(s => s.IsV6 == isV6))
         {
             foreach (var target in slice.Ports)
@@ -42,8 +44,8 @@ internal sealed class EndpointSelection
             if (use != 0)
                 chosen.Add(new ServiceEndpoint(address, number, use | (traits.HasFlag(EndpointTraits.IsReady) ? 0 : EndpointUse.Terminating)));
         }
-        if (chosen.Count > ServiceFrontend.MaxEndpoints)
-            chosen = [.. chosen.OrderByDescending(e => e.IsLocal).ThenBy(e => e).Take(ServiceFrontend.MaxEndpoints)];
+        if (chosen.Count > _maxEndpoints)
+            chosen = [.. chosen.OrderByDescending(e => e.IsLocal).ThenBy(e => e).Take(_maxEndpoints)];
         chosen.Sort();
         return [.. chosen];
     }
@@ -52,7 +54,7 @@ internal sealed class EndpointSelection
     public ImmutableArray<ServiceEndpoint>? HintedAway()
     {
         var removed = _found.Where(e => e.Value.HasFlag(EndpointTraits.IsReady) && !e.Value.HasFlag(_forCluster) && !e.Value.HasFlag(_forLocal))
-            .Select(e => new ServiceEndpoint(e.Key.Address, e.Key.Port)).Order().Take(ServiceFrontend.MaxEndpoints).ToImmutableArray();
+            .Select(e => new ServiceEndpoint(e.Key.Address, e.Key.Port)).Order().Take(_maxEndpoints).ToImmutableArray();
         return removed.IsEmpty ? null : removed;
     }
 }

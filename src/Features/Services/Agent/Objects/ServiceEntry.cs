@@ -48,15 +48,15 @@ internal sealed class ServiceEntry(string ns, string name)
         select claim;
 
     /// <summary>Builds the Service's frontends. Their ids are 0 until the caller assigns them.</summary>
-    public IEnumerable<ServiceFrontend> Frontends(ServiceClaims claims) => Definition is not { } spec ? [] :
+    public IEnumerable<ServiceFrontend> Frontends(ServiceClaims claims, int maxEndpoints) => Definition is not { } spec ? [] :
         from address in spec.Addresses
         where address.Kind == ServiceAddressKind.Cluster
         from port in spec.Ports
         where claims.IsOwnedBy(new ServiceClaim(address.Address, port.Protocol, port.Port), this)
-        select BuildFrontend(spec, port, address.Address.IsV6, claims);
+        select BuildFrontend(spec, port, address.Address.IsV6, claims, maxEndpoints);
 
     /// <summary>The problems of the Service and its EndpointSlices.</summary>
-    public IEnumerable<ServiceProblem> Problems(ServiceClaims claims)
+    public IEnumerable<ServiceProblem> Problems(ServiceClaims claims, int maxEndpoints)
     {
         foreach (var problem in (Definition?.Problems ?? []).Concat(Slices.Values.SelectMany(s => s.Problems)))
             yield return problem;
@@ -69,14 +69,19 @@ internal sealed class ServiceEntry(string ns, string name)
         {
             var count = Slices.Values.Where(s => s.Ports.Any(p => (p.Name, p.Protocol) == (port.Name, port.Protocol))).GroupBy(s => s.IsV6)
                 .Select(family => family.Sum(s => s.Endpoints.Length)).DefaultIfEmpty().Max();
-            if (count > ServiceFrontend.MaxEndpoints)
-                yield return new ServiceProblem("its number of endpoints", $"{count}", $"only {ServiceFrontend.MaxEndpoints} are used; split the Service");
+            if (count <= maxEndpoints)
+                continue;
+            var remedy = maxEndpoints == ServiceFrontend.MaxEndpoints
+                ? "split the Service"
+                : $"the namespace's Services have over {EndpointBudget.Total} endpoints, counted for each port, so remove ports or use several namespaces";
+            yield return new ServiceProblem("its number of endpoints", $"{count}", $"only {maxEndpoints} are used; {remedy}");
+            yield break;
         }
     }
 
     public override string ToString() => $"{ns}/{name}";
 
-    private ServiceFrontend BuildFrontend(ServiceDefinition spec, PortDefinition port, bool isV6, ServiceClaims claims)
+    private ServiceFrontend BuildFrontend(ServiceDefinition spec, PortDefinition port, bool isV6, ServiceClaims claims, int maxEndpoints)
     {
         ImmutableArray<ServiceAddress> addresses =
         [
@@ -85,7 +90,7 @@ internal sealed class ServiceEntry(string ns, string name)
         var nodePort = port.NodePort != 0 && claims.IsOwnedBy(ServiceClaim.ForNodePort(isV6, port.Protocol, port.NodePort), this) ? port.NodePort : (ushort)0;
         var isExternal = addresses.Length > 1 || nodePort != 0;
         var usesCluster = spec.InternalPolicy == TrafficPolicy.Cluster || isExternal;
-        var selection = new EndpointSelection(Slices.Values, port, isV6);
+        var selection = new EndpointSelection(Slices.Values, port, isV6, maxEndpoints);
         var endpoints = selection.Select(usesCluster);
         return new ServiceFrontend(0, ns, name, port.Name, port.Protocol, port.Port, addresses, nodePort, endpoints)
         {

@@ -13,6 +13,7 @@ public sealed class ServiceTable
     private readonly Dictionary<(string Namespace, string Slice), string> _serviceOf = [];
     private readonly ServiceClaims _claims = new();
     private readonly HashSet<uint> _ids = [];
+    private readonly Dictionary<string, EndpointBudget> _budgets = new(StringComparer.Ordinal);
 
     /// <summary>The Services that may differ from the state, in the order in which they changed.</summary>
     private readonly Queue<ServiceEntry> _changed = [];
@@ -49,6 +50,7 @@ public sealed class ServiceTable
         _reason = reason;
         var service = GetOrAddEntry(ns, name);
         Reclaim(service, () => service.Definition = definition);
+        UpdateBudget(service);
     }
 
     /// <param name="definition">Null: it was deleted, or has no usable endpoint.</param>
@@ -85,7 +87,7 @@ public sealed class ServiceTable
         while (maxServices-- > 0 && _changed.TryDequeue(out var service))
         {
             _queued.Remove(service, out var reasons);
-            var wanted = service.Frontends(_claims).ToDictionary(FrontendKey.Of);
+            var wanted = service.Frontends(_claims, MaxEndpointsOf(service)).ToDictionary(FrontendKey.Of);
             foreach (var stale in service.Ids.Where(assigned => !wanted.ContainsKey(assigned.Key)).ToList())
             {
                 service.Ids.Remove(stale);
@@ -117,7 +119,24 @@ public sealed class ServiceTable
         else
             service.Slices = slices;
         MarkDirty(service);
+        UpdateBudget(service);
     }
+
+    private void UpdateBudget(ServiceEntry service)
+    {
+        var before = MaxEndpointsOf(service);
+        if (!_budgets.TryGetValue(service.Namespace, out var budget))
+            _budgets[service.Namespace] = budget = new EndpointBudget();
+        budget.Update(service);
+        if (budget.Services.Count == 0)
+            _budgets.Remove(service.Namespace);
+        if (budget.PerPort == before)
+            return;
+        foreach (var neighbor in budget.Services.OrderBy(entry => entry.Name, StringComparer.Ordinal))
+            MarkDirty(neighbor);
+    }
+
+    private int MaxEndpointsOf(ServiceEntry service) => _budgets.GetValueOrDefault(service.Namespace)?.PerPort ?? ServiceFrontend.MaxEndpoints;
 
     /// <summary>Applies a change that may alter the addresses and ports that a Service claims.</summary>
     private void Reclaim(ServiceEntry service, Action change)
@@ -132,7 +151,7 @@ public sealed class ServiceTable
 
     private void FinishUpdate(ServiceEntry service)
     {
-        ImmutableArray<ServiceProblem> problems = [.. service.Problems(_claims).Take(ServiceObjectReader.MaxProblems)];
+        ImmutableArray<ServiceProblem> problems = [.. service.Problems(_claims, MaxEndpointsOf(service)).Take(ServiceObjectReader.MaxProblems)];
         if (problems.IsEmpty)
             _problems.Remove(service.ToString());
         else
