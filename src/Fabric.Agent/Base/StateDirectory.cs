@@ -72,7 +72,7 @@ public sealed class StateDirectory : IDisposable
     }
 
     /// <summary>The address of the cluster store that answered last, without credentials; null if it is unknown.</summary>
-    public string? LastClusterStore => File.Exists(ClusterStorePath) ? File.ReadAllText(ClusterStorePath) : null;
+    public string? LastClusterStore => ReadValue(ClusterStorePath);
 
     /// <exception cref="IOException">The address can't be written.</exception>
     public void SaveClusterStore(string address)
@@ -158,9 +158,12 @@ public sealed class StateDirectory : IDisposable
 
     private static string IncarnationPath(string directory) => System.IO.Path.Combine(directory, "incarnation");
 
+    /// <returns>Null if the file is missing or empty, or has only the zeros that some file systems leave after a power failure.</returns>
+    private static string? ReadValue(string path) => File.Exists(path) && File.ReadAllText(path).Trim('\0').Trim() is { Length: > 0 } text ? text : null;
+
     private static string ReadOrWrite(string path, Func<string> create)
     {
-        if (File.Exists(path) && File.ReadAllText(path).Trim() is { Length: > 0 } stored)
+        if (ReadValue(path) is { } stored)
             return stored;
         var text = create();
         WriteSynced(path, text);

@@ -38,5 +38,17 @@ public sealed class StateDirectoryTests : IDisposable
         Assert.All(Directory.GetFiles(_folder.FullName), file => Assert.Equal(AtomicFile.Private, File.GetUnixFileMode(file)));
     }
 
+    [Fact]
+    public void Files_that_a_power_failure_filled_with_zeros_count_as_missing()
+    {
+        foreach (var name in new[] { "node-uid", "cluster-store" })
+            File.WriteAllBytes(Path.Combine(_folder.FullName, name), new byte[16]);
+
+        using var directory = StateDirectory.Open(_folder.FullName);
+
+        Assert.Matches("^[0-9a-f]{16}$", directory.Uid);
+        Assert.Null(directory.LastClusterStore);
+    }
+
     public void Dispose() => _folder.Delete(recursive: true);
 }
