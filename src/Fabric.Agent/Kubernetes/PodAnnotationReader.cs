@@ -52,7 +52,7 @@ public sealed class PodAnnotationReader(
         if (request is not { Annotations.IsUnread: true, Args.Pod: { } pod } || IsStatic(pod) || IsAttached(request.Attachment!.Value))
             return default;
         return new(CniErrors.TryAgainLater(
-            $"the annotations of pod {pod} choose its network, and can't be read from the Kubernetes API: {_fault ?? "no answer"}", request.Correlation));
+            $"the annotations of pod {pod} may choose its network, and can't be read from the Kubernetes API: {_fault ?? "no answer"}", request.Correlation));
     }
 
     public void OnAttached(CniRequest request)
