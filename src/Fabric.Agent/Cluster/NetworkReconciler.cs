@@ -175,7 +175,8 @@ public sealed class NetworkReconciler(
         await ReconcileAsync(cancellationToken);
         var isRecorded = (_follower?.State?.Networks.Values ?? [])
             .Any(n => n.Allocations.ContainsKey(node.NodeUid) || n.Claims.Values.Any(claim => claim.Uid == node.NodeUid));
-        var result = _failure is null ? WorkResult.RequeueAfter(HasNetworks || isRecorded || _earlierUsers.IsWaiting ? PollInterval : null) : WorkResult.FailedIf(_failure);
+        var hasWork = HasNetworks || isRecorded || _earlierUsers.IsWaiting;
+        var result = _failure is null ? WorkResult.RequeueAfter(hasWork ? PollInterval : null) : WorkResult.FailedIf(_failure);
         _failure = null;
         return result;
     }

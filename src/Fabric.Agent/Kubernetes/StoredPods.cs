@@ -9,7 +9,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.Agent.Kubernetes;
 
-/// <summary>Keeps what an ADD needs to know about this node's pods in a file, so that they can start after a reboot while the API server does not answer.</summary>
+/// <summary>Keeps the annotations and grants of this node's pods in a file, so that they can start after a reboot without the API server.</summary>
 /// <remarks>The file is a cache: without it, a pod waits for the API server. Lives on the event loop.</remarks>
 public sealed class StoredPods(string path, KnownPods pods, NodeProjection projection, TimeProvider time, ILogger<StoredPods> log) : IAgentPart
 {

@@ -4,6 +4,12 @@ using Fabric.Messages;
 
 namespace Fabric.Datapath.Reconcile;
 
+public static class EnforcedSlice
+{
+    /// <summary>The reason of the events with which the journal catches up.</summary>
+    public const string CatchUpReason = "these changes took effect earlier, while the journal could not be written";
+}
+
 /// <summary>Changes a slice of the node state that protects pods, such as their policies. A change takes effect even if the journal can't be written.</summary>
 /// <remarks>The slice then runs ahead of the journal, which catches up with one change later. Lives on the event loop.</remarks>
 public sealed class EnforcedSlice<TSlice, TEvent>

@@ -22,8 +22,6 @@ public sealed class EgressFollower(
     /// <summary>A new object takes an event in each of three streams: its number, its address and its node.</summary>
     private const int MaxEventsOfOneChange = 3;
 
-    private const string CatchUpReason = "these changes took effect earlier, while the journal could not be written";
-
     private static readonly WorkQueueOptions s_queueOptions = new("egress-ips") { Applies = "egress IPs" };
 
     /// <summary>How long the first egress object waits for the labels of the running pods, and an ADD for that object.</summary>
@@ -33,7 +31,7 @@ public sealed class EgressFollower(
 
     private readonly EnforcedSlice<EgressState, EgressChanged> _journal = new(
         new(host, projection, EgressChanged.Stream(node), (e, source, number) => e with { Source = source, SequenceNr = number }), projection,
-        (journalled, enforced) => UnlessEmpty(journalled.ChangeTo(enforced, CatchUpReason)), unjournalled);
+        (journalled, enforced) => UnlessEmpty(journalled.ChangeTo(enforced, EnforcedSlice.CatchUpReason)), unjournalled);
 
     private readonly WorkQueue _queue = queues.Create(s_queueOptions, log);
     private readonly BatchPacer _pacer = new(queues.Time);

@@ -28,8 +28,6 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
 
     private const string SyncReason = "the cluster's policies have been read";
 
-    private const string CatchUpReason = "these changes took effect earlier, while the journal could not be written";
-
     private static readonly WorkQueueOptions s_queueOptions = new("policies") { Applies = "network policies" };
 
     private readonly KnownPods _knownPods;
@@ -182,7 +180,8 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
             // If the node has observed later changes than the projection has, a release without policy support ran in between and discarded them.
             State = stored with { HasSynced = stored.HasSynced && stored.SequenceNr >= projection.State.Observed.GetValueOrDefault(stream) },
         };
-        return new(journal, projection, (journalled, enforced) => PolicyChangeSplitter.Split(journalled.ChangeTo(enforced, CatchUpReason)), unjournalled);
+        return new(journal, projection,
+            (journalled, enforced) => PolicyChangeSplitter.Split(journalled.ChangeTo(enforced, EnforcedSlice.CatchUpReason)), unjournalled);
     }
 
     private async ValueTask<WorkResult> ReconcileAsync(CancellationToken cancellationToken)
