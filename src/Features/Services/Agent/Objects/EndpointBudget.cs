@@ -2,7 +2,7 @@ using System.Numerics;
 
 namespace Fabric.Services.Agent;
 
-/// <summary>Limits the endpoints of one namespace's Services. A node programs the product of ports and endpoints, which a few small objects make huge.</summary>
+/// <summary>Limits the endpoints of one namespace's Services. A few small objects make the product of ports and endpoints huge.</summary>
 internal sealed class EndpointBudget
 {
     /// <summary>More than all endpoints of the largest supported cluster. A million stall Open vSwitch.</summary>
