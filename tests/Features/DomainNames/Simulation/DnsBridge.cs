@@ -69,9 +69,16 @@ internal sealed class DnsBridge(SimulationRun run, Action<uint, ReadOnlyMemory<b
 
     private sealed class Channel(DnsBridge bridge, SimulationRun run, SimulatedProcess process, Action<PacketIn> received) : IDnsChannel
     {
+        private readonly Queue<PacketIn> _inFlight = [];
+
         public bool IsAlive => process.IsAlive;
 
-        public void Receive(PacketIn packet) => process.Post(_ => received(packet), null);
+        /// <summary>A connection keeps the packets' order, while the loop runs simultaneous work in any order.</summary>
+        public void Receive(PacketIn packet)
+        {
+            _inFlight.Enqueue(packet);
+            process.Post(_ => received(_inFlight.Dequeue()), null);
+        }
 
         public async Task<IReadOnlyList<Flow>> DumpAsync(CancellationToken cancellationToken)
         {
