@@ -28,7 +28,8 @@ internal static class LookupCopyFlows
         Flow Answer(Match match) => Flow(cookie, PipelineTable.Output, DnsPriority.Output.CopiedAnswer, match, Goto(DnsLayout.CopyTable));
     }
 
+    /// <summary>It has the cookie of the port's other flows, by which CHECK reads them.</summary>
     public static Flow ForPod(uint port, ulong ownerId) =>
-        Flow(new Cookie(DomainNamesFeature.FlowKind, ownerId), DnsLayout.CopyTable, DnsPriority.DnsCopy.Copy, Match.Any.Reg(RegisterLayout.OutPort, port),
+        Flow(new Cookie(FlowKind.Pod, ownerId), DnsLayout.CopyTable, DnsPriority.DnsCopy.Copy, Match.Any.Reg(RegisterLayout.OutPort, port),
             FlowAction.Output(RegisterLayout.OutPort), new ControllerAction(DnsLayout.CopyControllerId, MeterOf(port).Id));
 }
