@@ -128,7 +128,12 @@ public sealed class ScratchSwitch : IAsyncDisposable
             .. defined.Select(GroupMod.Set), .. allFlows.Select(FlowMod.Add),
         ];
         await using (connection.ConfigureAwait(false))
+        {
+            // A flow's meter must exist. A trace ignores its rate.
+            foreach (var meter in allFlows.SelectMany(flow => flow.Actions).OfType<MeterAction>().Select(action => action.Id).Distinct())
+                await connection.SetMeterAsync(new Meter(meter, RateKilobits: 1000, BurstKilobits: 1000), cancellation).ConfigureAwait(false);
             await connection.ApplyBundleAsync(changes, cancellation).ConfigureAwait(false);
+        }
         _flows[name] = FlowTables.Of(allFlows);
     }
 

@@ -32,6 +32,17 @@ public sealed class ScratchSwitchTests(OvsBridge ovs) : IDisposable
     }
 
     [SkippableFact]
+    public async Task A_flow_with_a_meter_is_traced()
+    {
+        Skip.If(ovs.Missing is not null, ovs.Missing);
+        await ovs.Switch.AddBridgeAsync("br-meter", [Port("m1", 1), Port("m2", 2)], [Flow.Parse("in_port=1 actions=meter:163907,output:2")], _deadline.Token);
+
+        var trace = await ovs.Switch.TraceAsync("br-meter", Packet.Parse("in_port=1,ip"), [], _deadline.Token);
+
+        Assert.Equal(new OfPort(2), Assert.Single(Assert.IsType<TraceVerdict.Sent>(trace.Verdict).Outputs).Port);
+    }
+
+    [SkippableFact]
     public async Task Groups_resubmits_and_actions_without_a_type_are_read()
     {
         Skip.If(ovs.Missing is not null, ovs.Missing);
