@@ -226,6 +226,12 @@ public sealed partial class PolicyAgentTests(PolicyLab lab) : IClassFixture<Poli
         using var peer = await lab.AttachAsync(lab.Second, "peer-d", "web");
         lab.PutPolicy("");
         await LabWait.UntilAsync(async () => (await lab.First.StateAsync()).Policies.ClusterHasPolicies, "a policy is known", Long);
+        // Only a pod that the node knew starts without the API server.
+        lab.PutPod(lab.First, "new-d", "web");
+        var uid = (await lab.Api.GetAsync(PodObject.Resource, "default", "new-d", default)).Metadata.Uid!;
+        var stored = Path.Combine(Path.GetDirectoryName(lab.First.JournalPath)!, "pods.json");
+        await LabWait.UntilAsync(async () => File.Exists(stored) && (await File.ReadAllTextAsync(stored)).Contains(uid, StringComparison.Ordinal),
+            "the pod is stored", Long);
         lab.Way.SetDown(true);
         try
         {
