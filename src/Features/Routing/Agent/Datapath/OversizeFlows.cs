@@ -19,14 +19,14 @@ public static class OversizeFlows
         ArgumentNullException.ThrowIfNull(network);
         var (gateway, cookie) = (network.Gateway!, new Cookie(RoutingFeature.FlowKind, ownerId));
         // Policies have seen the whole packet already. Conntrack only says whether it is a reply that must return to an entry node.
-        yield return Flow(cookie, PipelineTable.Classifier, RoutingPriority.Classifier.Refragmented,
-            Match.Any.From(gateway.Port).EthDst(RoutingMacs.Oversize.ToEthAddr()),
-            [FlowAction.Load(RoutingLayout.Refragmented, 1), .. Classify(network, PacketSource.Pod, PipelineTable.Forward)]);
+        // The lookup can't depend on ct_state: on the kernel datapath, a packet keeps the state that the host's own conntrack gave it.
+        var registers = Classify(network, PacketSource.Pod, PipelineTable.Forward).SkipLast(1);
+        var lookup = FlowAction.Ct(zoneField: RegisterLayout.Zone, table: (byte)PipelineTable.Forward);
         foreach (var isV6 in gateway.PodCidrs.Select(cidr => cidr.IsV6).Distinct().Order())
         {
-            yield return Flow(cookie, PipelineTable.Forward, RoutingPriority.Forward.Refragmented,
-                Family(isV6).Reg(RoutingLayout.Refragmented, 1).CtState(0, CtStates.Trk),
-                FlowAction.Ct(zoneField: RegisterLayout.Zone, table: (byte)PipelineTable.Forward));
+            yield return Flow(cookie, PipelineTable.Classifier, RoutingPriority.Classifier.Refragmented,
+                Family(isV6).From(gateway.Port).EthDst(RoutingMacs.Oversize.ToEthAddr()),
+                [FlowAction.Load(RoutingLayout.Refragmented, 1), .. registers, lookup]);
         }
         yield return Flow(cookie, AfterForward, RoutingPriority.IngressAdmin.Refragmented,
             Match.Any.Reg(RoutingLayout.Refragmented, 1), Goto(PipelineTable.Output));

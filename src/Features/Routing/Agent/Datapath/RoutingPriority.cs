@@ -15,7 +15,6 @@ internal static class RoutingPriority
 
     public static class Forward
     {
-        public const ushort Refragmented = 420;
         public const ushort TunneledProbe = 410;
         public const ushort DirectPeer = 155;
         public const ushort DirectPrefix = 154;
@@ -40,7 +39,7 @@ internal static class RoutingPriority
 
     internal static Reservations RoutingPriorities(this Reservations reservations) => reservations
         .Priorities(PipelineTable.Classifier, Classifier.Refragmented, Classifier.Direct, Classifier.UnknownDirect)
-        .Priorities(PipelineTable.Forward, Forward.Refragmented, Forward.TunneledProbe, Forward.DirectPeer, Forward.DirectPrefix)
+        .Priorities(PipelineTable.Forward, Forward.TunneledProbe, Forward.DirectPeer, Forward.DirectPrefix)
         .Priorities(PipelineTable.IngressAdmin, IngressAdmin.Refragmented)
         .Priorities(PipelineTable.Output, Output.SizeCheck, Output.DirectFromHost)
         .Priorities(RoutingLayout.TunnelMtuTable, TunnelMtu.Oversize, TunnelMtu.Fragment);
