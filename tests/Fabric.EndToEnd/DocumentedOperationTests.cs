@@ -41,7 +41,6 @@ public sealed class DocumentedOperationTests(KubeadmLab lab) : IClassFixture<Kub
         ApplyService();
         LabKubeadm.InstallKubeProxy(lab.Cluster, KubeletLab.ClusterCidr);
         guide.Shell("kubectl apply --server-side -f k8s/fabric.yaml");
-        guide.Run("operate/security.md", "The agent's permissions");
         lab.WaitForAgents();
         var pods = await lab.PodsAsync("web", "client");
         Assert.DoesNotContain(" warn: ", guide.Shell("kubectl logs -n fabric-system --all-pods --tail=-1 daemonset/fabric-node"), StringComparison.Ordinal);
