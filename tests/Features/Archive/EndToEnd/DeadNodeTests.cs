@@ -38,6 +38,7 @@ public sealed class DeadNodeTests(ArchiveLab lab, ITestOutputHelper output) : IC
             await AskAboutDeletedAsync(scene);
 
         await AskWithoutServerAsync(v4.Ns);
+        Array.ForEach(scenes, scene => scene.LosePodsOf(lab.Second));
         Directory.Delete(lab.Second.Options["state-dir"], recursive: true);
         await lab.PutNodeAsync(lab.Second);
         await lab.Second.StartAsync();

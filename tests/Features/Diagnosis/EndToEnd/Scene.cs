@@ -160,6 +160,18 @@ internal sealed class Scene(IncidentLab lab, int near, bool isV6) : IAsyncDispos
         await lab.Api.DeleteAsync(PodObject.Resource, Ns, name, null, default);
     }
 
+    /// <summary>Ends a node's sandboxes without a DEL, as the loss of its machine does.</summary>
+    public void LosePodsOf(EndToEndNode node)
+    {
+        foreach (var (name, pod) in _pods.Where(entry => entry.Value.Node == node).ToArray())
+        {
+            _servers.GetValueOrDefault(name)?.Dispose();
+            _pods.Remove(name);
+            pod.Namespace.Run("ip", "link", "delete", "eth0");
+            pod.Namespace.Dispose();
+        }
+    }
+
     public async ValueTask DisposeAsync()
     {
         if (_hasService)
