@@ -60,7 +60,8 @@ public static class NodeAddresses
             {
                 return await api.GetAsync(NodeObject.Resource, null, node.Value, cancellationToken);
             }
-            catch (KubernetesException e) when (e.IsTransient)
+            // An API server that starts refuses requests for a moment.
+            catch (KubernetesException e) when (e.IsTransient || e.Fault == ApiFault.Forbidden)
             {
                 log.LogWarning("the addresses of Node {Node} can't be read yet: {Reason}", node, e.Message);
                 await Task.Delay(backoff.Next(e.RetryAfter), time, cancellationToken);

@@ -44,8 +44,10 @@ public sealed class NodeAddressesTests
         Assert.Equal(expected, string.Join(", ", found));
     });
 
-    [Fact]
-    public void An_outage_is_awaited_if_no_other_address_is_known() => SimulatedLoop.Run(async time =>
+    [Theory]
+    [InlineData(ApiFault.Unreachable, true)]
+    [InlineData(ApiFault.Forbidden, false)]
+    public void An_outage_is_awaited_if_no_other_address_is_known(ApiFault fault, bool isTransient) => SimulatedLoop.Run(async time =>
     {
         var (api, failures) = (new ObservedApi(time), 3);
         await api.MakeNodeAsync("node-a");
@@ -53,7 +55,7 @@ public sealed class NodeAddressesTests
             """{"status": {"addresses": [{"type": "InternalIP", "address": "192.0.2.1"}]}}"""u8.ToArray()), "status", default);
         var down = new SimulatedKubernetesApi(api.Api.State)
         {
-            Before = (_, _) => failures-- > 0 ? throw new KubernetesException("GET", ApiFault.Unreachable, "refused", true) : Task.CompletedTask,
+            Before = (_, _) => failures-- > 0 ? throw new KubernetesException("GET", fault, "refused", isTransient) : Task.CompletedTask,
         };
         Assert.Single(await NodeAddresses.FindAsync(down, new NodeName("node-a"), _ => true, hasFallback: false, NullLogger.Instance, time, default));
     });
