@@ -44,6 +44,7 @@ public abstract class KubernetesLab(int nodeCount, bool isStore, params (string 
         await Api.PatchAsync(NodeObject.Resource, null, node.Lab.Name, new ApiPatch.Merge(Encoding.UTF8.GetBytes(
             $$$"""
             {"status": {"addresses": [{"type": "Hostname", "address": "{{{node.Lab.Name}}}"}, {"type": "InternalIP", "address": "{{{node.Lab.Address}}}"}],
+              "capacity": {"pods": "110"}, "allocatable": {"pods": "110"},
               "conditions": [{"type": "NetworkUnavailable", "status": "True", "reason": "NoRouteCreated", "message": "no network yet"}]}}
             """)), "status", default);
     }
