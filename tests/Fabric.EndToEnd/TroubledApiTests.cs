@@ -1,3 +1,4 @@
+using Fabric.Kubernetes;
 using Fabric.Lab;
 using Fabric.Messages;
 using static Fabric.EndToEnd.NodeAdmin;
@@ -88,6 +89,7 @@ public sealed class TroubledApiTests(TroubledApiLab lab) : IClassFixture<Trouble
         {
             lab.Way.SetDown(false);
         }
+        await lab.Api.DeleteAsync(PodObject.Resource, "default", "member", null, default);
         await LabWait.UntilAsync(async () => (await StatusAsync(node)).Conditions.IsEmpty, "nothing is wrong any more", Long);
 
         static bool IsComplete(string stored) => stored.Contains(Mac, StringComparison.Ordinal) && stored.Contains("network=kept", StringComparison.Ordinal);

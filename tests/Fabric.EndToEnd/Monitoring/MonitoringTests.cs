@@ -210,9 +210,8 @@ public sealed class MonitoringTests(MonitoringLab lab) : IClassFixture<Monitorin
         await LabWait.UntilAsync(async () => (await lab.First.StateAsync()).Policies.ClusterHasPolicies, "the policy is known", Long);
         lab.Way.SetDown(true);
         await lab.First.CrashAndRestartAsync();
-        using var pod = lab.First.NewPod();
-        pod.CniArgs = $"K8S_POD_NAMESPACE=default;K8S_POD_NAME=late;K8S_POD_UID={(await lab.PutPodAsync(lab.First, "late")).Metadata.Uid}";
-        await pod.AddAsync();
+        // A static pod starts without the API server.
+        using var pod = await lab.First.AddPodAsync();
         MustFire("FabricPodsClosed");
         lab.Way.SetDown(false);
         MustBeQuiet();
