@@ -13,6 +13,7 @@ internal sealed class MeterReconciler(ISwitch ovs, FlowPlan plan)
 {
     // Reused, because each ADD takes several passes.
     private readonly Dictionary<uint, Meter> _desired = [];
+    private (NodeState? State, bool HasMeters) _desiredFor;
 
     // As last read or set.
     private ImmutableSortedDictionary<uint, Meter> _meters = ImmutableSortedDictionary<uint, Meter>.Empty;
@@ -70,6 +71,9 @@ internal sealed class MeterReconciler(ISwitch ovs, FlowPlan plan)
     /// <returns>Valid until the next call.</returns>
     private Dictionary<uint, Meter> DesiredMeters(NodeState state)
     {
+        if (ReferenceEquals(state, _desiredFor.State) && plan.HasMeters == _desiredFor.HasMeters)
+            return _desired;
+        _desiredFor = (state, plan.HasMeters);
         _desired.Clear();
         foreach (var meter in state.Ports.Values.Select(MeterOf).OfType<Meter>().Concat(FeatureMeters(state)))
             _desired[meter.Id] = meter;

@@ -14,7 +14,8 @@ internal sealed class NetlinkWriter
     /// <summary>NLA_F_NESTED: the attribute holds attributes.</summary>
     public const ushort Nested = 0x8000;
 
-    private byte[] _buffer = new byte[2048];
+    // Most requests are one short message, and each ADD makes several.
+    private byte[] _buffer = new byte[256];
     private int _length;
     private int _message = -1;
 
