@@ -17,6 +17,7 @@ internal static class NodeEventSamples
     public static ImmutableSortedDictionary<string, IEvent> All { get; } = new Dictionary<string, IEvent>
     {
         ["attachment-requested-1"] = Requested(),
+        ["attachment-requested-1.dated"] = Requested() with { PodCreated = DateTimeOffset.UnixEpoch.AddYears(56) },
         ["attachment-requested-1.delegated"] = Requested() with
         {
             Pod = null, Pools = [], RequestedAddresses = [], IpamPlugin = "host-local",
@@ -165,6 +166,8 @@ internal static class NodeEventSamples
         ["drift-found-1.repaired"] = new FlowEvent.DriftFound(1, ["table=0 priority=9 actions=drop"], 2, ["table=1 actions=resubmit(,2)"], true, At),
         ["history-gap-1"] = new FlowEvent.HistoryGap(At, At.AddMinutes(1), "database or disk is full", [11, 13]),
         ["agent-started-1"] = new NodeEvent.AgentStarted(OwnNode, "71c3", 4, "0.1.0", "b2d4", NewBoot: true),
+        ["agent-started-1.dated"] =
+            new NodeEvent.AgentStarted(OwnNode, "71c3", 4, "0.1.0", "b2d4", NewBoot: true) { DatesPodsSince = DateTimeOffset.UnixEpoch.AddYears(56) },
         ["agent-stopped-1"] = new NodeEvent.AgentStopped("SIGTERM"),
         ["clock-stepped-1"] = new NodeEvent.ClockStepped(TimeSpan.FromSeconds(-3.5)),
         ["pod-cidrs-withdrawn-1"] = new NodeEvent.PodCidrsWithdrawn([Cidr.Parse("10.244.3.0/24")], "removed"),
