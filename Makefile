@@ -205,7 +205,7 @@ down: ## Remove the playground, and what a kept demo left
 .PHONY: clean
 clean: ## Delete everything that was built in this checkout (tools and results in ~/.cache/fabric stay)
 	@rm -rf out TestResults
-	@find src tests bench samples \( -name bin -o -name obj \) -type d -prune -exec rm -rf {} +
+	@find src tests bench \( -name bin -o -name obj \) -type d -prune -exec rm -rf {} +
 
 .PHONY: docs
 docs: ## Generate docs/reference, the chart's schema and the vocabulary of redaction from the code

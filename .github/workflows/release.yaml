@@ -1,4 +1,4 @@
-# Publishes a release for a tag such as v0.1.0. CONTRIBUTING.md lists the variables and the secret that it needs.
+# Publishes a release for a tag such as v0.1.0. docs/development/conventions.md lists the variables and the secret that it needs.
 name: release
 
 on:

@@ -26,7 +26,7 @@ internal static class HistoryBenchmark
         new("ips --at", (at, _) => ["ips", "--at", $"#{at}"]),
         new("diff, 1,000 events", (at, _) => ["diff", $"#{at - 1000}", $"#{at}"]),
         new("diff, from the first hour", (at, _) => ["diff", $"#{Hour}", $"#{at}"]),
-        new("events --pod", (at, made) => ["events", "--pod", made.PodsAt(at).One.Name]),
+        new("events NAME", (at, made) => ["events", made.PodsAt(at).One.Name]),
         new("events --correlation", (at, made) => ["events", "--correlation", $"{made.PodsAt(at).One.Request}"]),
         new("explain port --at", (at, made) => ["explain", "port", made.PodsAt(at).One.Name, "--at", $"#{at}"]),
         new("explain ip --at", (at, made) => ["explain", "ip", $"{made.PodsAt(at).One.Address}", "--at", $"#{at}"]),

@@ -19,18 +19,18 @@ internal static class LinuxBenchmark
         using var node = NetworkNamespace.Open(scratch.NetnsPath);
         using var links = RouteNetlink.OpenIn(node);
         results.Add(Row("call into a network namespace", Measure(rounds * 30, () => node.Run(() => 0), () => { })));
-        Attach(results, new PodLink(links), "IPv4", [("10.1.0.5", 24, "0.0.0.0/0", "10.1.0.1")]);
-        Attach(results, new PodLink(links), "dual stack", [("10.1.0.5", 24, "0.0.0.0/0", "10.1.0.1"), ("fd00:1::5", 64, "::/0", "fd00:1::1")]);
+        Attach(results, links, "IPv4", [("10.1.0.5", 24, "0.0.0.0/0", "10.1.0.1")]);
+        Attach(results, links, "dual stack", [("10.1.0.5", 24, "0.0.0.0/0", "10.1.0.1"), ("fd00:1::5", 64, "::/0", "fd00:1::1")]);
         DropIngress(results, node, links, 0, rounds);
         DropIngress(results, node, links, 250, rounds);
         return Task.CompletedTask;
     }
 
-    private static void Attach(Results results, PodLink link, string what, (string Address, int Length, string Destination, string Gateway)[] families)
+    private static void Attach(Results results, RouteNetlink links, string what, (string Address, int Length, string Destination, string Gateway)[] families)
     {
         using var pods = new PodNamespaces();
         var attachments = Enumerable.Range(0, Pods).ToDictionary(i => $"fabtp{i}", i => $"c{i}/eth0");
-        var attach = new Samples();
+        var (link, attach) = (new PodLink(links), new Samples());
         foreach (var (name, attachment) in attachments)
         {
             using var pod = NetworkNamespace.Open(pods.Take().NetnsPath);
@@ -49,7 +49,8 @@ internal static class LinuxBenchmark
             attach.Add(start);
         }
         results.Add(Row($"veth pair with addresses and routes, {what}", attach));
-        results.Add(Row($"  {Pods} of them deleted in one step", Measure(1, () => link.DeleteHostEnds(attachments, 666), () => { })));
+        foreach (var name in attachments.Keys)
+            links.DeleteLink(links.FindLink(name)!.Index);
     }
 
     private static void DropIngress(Results results, NetworkNamespace node, RouteNetlink links, int existing, int rounds)

@@ -97,8 +97,6 @@ public sealed class AddressPool : IEntity<AddressPool.State>
 
     public string Kind => PersistenceKind;
 
-    public StreamKind StreamKind => StreamKind.Decision;
-
     public string StateManifest => "pool-state/1";
 
     public JsonTypeInfo<State> StateJson => NodeStateJson.Default.AddressPoolState;

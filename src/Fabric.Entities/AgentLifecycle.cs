@@ -18,8 +18,6 @@ public sealed class AgentLifecycle : IRecordEntity<AgentLifecycle.State>
 
     public string Kind => PersistenceKind;
 
-    public StreamKind StreamKind => StreamKind.Record;
-
     public string StateManifest => "node-life/1";
 
     public JsonTypeInfo<State> StateJson => NodeStateJson.Default.AgentLifecycleState;

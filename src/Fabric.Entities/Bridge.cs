@@ -67,8 +67,6 @@ public sealed class Bridge : IEntity<Bridge.State>
 
     public string Kind => PersistenceKind;
 
-    public StreamKind StreamKind => StreamKind.Decision;
-
     public string StateManifest => "bridge-state/1";
 
     public JsonTypeInfo<State> StateJson => NodeStateJson.Default.BridgeState;

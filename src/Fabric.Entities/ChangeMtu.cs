@@ -6,5 +6,5 @@ namespace Fabric.Entities;
 public sealed record ChangeMtu(int Attempt, int MtuBytes) : Port.Command.Amend(Attempt)
 {
     public override PortEvent.AttachmentChanged? EventFor(PortState ready) =>
-        ready.Request!.MtuBytes == MtuBytes ? null : new PortEvent.MtuChanged(MtuBytes) { Ready = ready.Ready };
+        ready.Request!.MtuBytes == MtuBytes ? null : new PortEvent.MtuChanged(MtuBytes);
 }

@@ -21,8 +21,6 @@ public sealed class ClusterObserver : IEntity<ClusterObserver.State>
 
     public string Kind => PersistenceKind;
 
-    public StreamKind StreamKind => StreamKind.Decision;
-
     public string StateManifest => "observer-state/1";
 
     public JsonTypeInfo<State> StateJson => NodeStateJson.Default.ClusterObserverState;

@@ -7,6 +7,7 @@ namespace Fabric.Entities;
 
 /// <summary>Appends to a feature's own journal. It accepts every event and has no state: the feature replays that journal itself.</summary>
 /// <param name="kind">The kind of the journal's only stream.</param>
+/// <remarks>It journals no gap after a failed append, because the feature's next event includes the change that was lost.</remarks>
 public sealed class FeatureRecorder(string kind) : IEntity<FeatureRecorder.State>
 {
     /// <param name="Change">The event to append. If null, the reply only confirms that all earlier commands have finished.</param>
@@ -15,9 +16,6 @@ public sealed class FeatureRecorder(string kind) : IEntity<FeatureRecorder.State
     public sealed record State;
 
     public string Kind => kind;
-
-    // Not StreamKind.Record, which journals a gap after a failed append: the feature's next event includes the change that was lost.
-    public StreamKind StreamKind => StreamKind.Decision;
 
     public string StateManifest => "left-out/1";
 

@@ -29,8 +29,6 @@ public sealed class FlowRecorder : IRecordEntity<FlowRecorder.State>
 
     public string Kind => PersistenceKind;
 
-    public StreamKind StreamKind => StreamKind.Record;
-
     public string StateManifest => "flow-state/1";
 
     public JsonTypeInfo<State> StateJson => NodeStateJson.Default.FlowRecorderState;

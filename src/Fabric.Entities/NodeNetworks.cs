@@ -72,8 +72,6 @@ public sealed class NodeNetworks : IEntity<NodeNetworks.State>
 
     public string Kind => PersistenceKind;
 
-    public StreamKind StreamKind => StreamKind.Decision;
-
     public string StateManifest => "node-networks-state/1";
 
     public JsonTypeInfo<State> StateJson => NodeStateJson.Default.NodeNetworksState;

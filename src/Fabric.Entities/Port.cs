@@ -97,8 +97,6 @@ public sealed class Port : IEntity<PortState>
 
     public string Kind => PersistenceKind;
 
-    public StreamKind StreamKind => StreamKind.Decision;
-
     public string StateManifest => "port-state/1";
 
     public JsonTypeInfo<PortState> StateJson => NodeStateJson.Default.PortState;
@@ -114,20 +112,20 @@ public sealed class Port : IEntity<PortState>
             ? Decision.Accept(new PortEvent.AttachmentOrphaned(orphan.Reason))
             : Decision.Nothing,
         Command.LinkRepaired repaired => state.Stage == PortStage.Ready
-            ? Decision.Accept(new PortEvent.LinkRepaired(repaired.Findings) { Ready = state.Ready })
+            ? Decision.Accept(new PortEvent.LinkRepaired(repaired.Findings))
             : Decision.Nothing,
         Command.Plumbed plumbed => state.Stage == PortStage.Plumbing && plumbed.Ready.Attempt == state.Attempt
             ? Decision.Accept(plumbed.Ready)
             : Decision.Nothing,
         Command.LearnMac learn => state.Stage == PortStage.Ready && learn.Attempt == state.Attempt && learn.Mac != state.Request!.Mac
-            ? Decision.AcceptAndReply(new Reply.Attached(state), new PortEvent.MacChanged(learn.Mac) { Ready = state.Ready })
+            ? Decision.AcceptAndReply(new Reply.Attached(state), new PortEvent.MacChanged(learn.Mac))
             : Decision.AcceptAndReply(new Reply.Attached(state)),
         Command.Amend amend when state.Stage == PortStage.Ready && amend.Attempt == state.Attempt =>
             amend.EventFor(state) is { } change ? AcceptChange(state, change) : Decision.AcceptAndReply(new Reply.Attached(state)),
         Command.SetChainConfig set when state.Stage == PortStage.Ready && set.Attempt == state.Attempt =>
             (state.Request!.Chains ?? ServiceChainConfig.None) == set.Config
                 ? Decision.AcceptAndReply(new Reply.Attached(state))
-                : AcceptChange(state, new PortEvent.ChainsChanged(set.Config) { Ready = state.Ready }),
+                : AcceptChange(state, new PortEvent.ChainsChanged(set.Config)),
         Command.Amend or Command.SetChainConfig => Decision.Reject(RejectionCode.DetachedConcurrently, "it was detached meanwhile"),
         Command.PlumbFailed failed => IsAttaching(state) && failed.Attempt == state.Attempt
             ? Fail(state, failed.Stage, failed.Code, failed.Message)

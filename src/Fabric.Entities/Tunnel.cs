@@ -28,8 +28,6 @@ public sealed class Tunnel : IEntity<Tunnel.State>
 
     public string Kind => PersistenceKind;
 
-    public StreamKind StreamKind => StreamKind.Decision;
-
     public string StateManifest => "tunnel-state/1";
 
     public JsonTypeInfo<State> StateJson => NodeStateJson.Default.TunnelState;

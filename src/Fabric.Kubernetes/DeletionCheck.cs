@@ -79,17 +79,9 @@ public sealed class DeletionCheck<T>(IKubernetesApi api, ResourceKind<T> kind, s
 
     private async Task<bool> IsDefinitionDeletedAsync(CancellationToken cancellationToken)
     {
-        try
-        {
-            var byName = new ObjectQuery(FieldSelector: $"metadata.name={kind}");
-            var found = await api.Background.ListAsync(CustomResourceDefinitionObject.Resource, byName, limit: 0, null, null, cancellationToken);
-            return found.Items.All(definition => definition.Metadata.DeletionTimestamp is not null);
-        }
-        catch (KubernetesException e) when (e.Fault == ApiFault.Forbidden)
-        {
-            // The ClusterRole of an earlier release does not allow reading definitions.
-            return false;
-        }
+        var byName = new ObjectQuery(FieldSelector: $"metadata.name={kind}");
+        var found = await api.Background.ListAsync(CustomResourceDefinitionObject.Resource, byName, limit: 0, null, null, cancellationToken);
+        return found.Items.All(definition => definition.Metadata.DeletionTimestamp is not null);
     }
 
     private async Task RemoveFinalizerAsync(T o, CancellationToken cancellationToken)

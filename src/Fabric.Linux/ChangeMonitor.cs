@@ -42,10 +42,6 @@ public sealed class ChangeMonitor : IDisposable
         }
     }
 
-    /// <summary>Subscribes inside a namespace.</summary>
-    /// <exception cref="SystemCallException">The namespace can't be entered or a socket not opened.</exception>
-    public static ChangeMonitor OpenIn(NetworkNamespace target) => target.Run(Open);
-
     /// <summary>Calls <paramref name="changed"/> for each batch of changes, on any thread, until cancelled.</summary>
     /// <exception cref="NetlinkException">A socket can't be read any more.</exception>
     public async Task RunAsync(Action changed, CancellationToken cancellationToken)

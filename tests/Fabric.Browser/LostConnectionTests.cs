@@ -13,9 +13,9 @@ public sealed class LostConnectionTests(BrokenPage broken) : IClassFixture<Broke
     {
         await AskAsync(page, "checkout", BrokenLab.Client, "database", BrokenLab.Database);
         var answer = page.GetByRole(AriaRole.Main);
-        await Expect(answer.GetByRole(AriaRole.Heading, new() { Name = "✗ No" })).ToBeVisibleAsync();
-        await Expect(answer.GetByRole(AriaRole.Definition).Filter(new() { HasText = "NetworkPolicy shop/lock-database" }).First).ToBeVisibleAsync();
-        await Expect(answer.GetByText("What to do")).ToBeVisibleAsync();
+        await Expect(answer.GetByRole(AriaRole.Heading, new() { Name = "can't reach" })).ToBeVisibleAsync();
+        await Expect(answer.GetByRole(AriaRole.Listitem).Filter(new() { HasText = "NetworkPolicy shop/lock-database" }).First).ToBeVisibleAsync();
+        await Expect(answer.GetByText("rule for only")).ToBeVisibleAsync();
     });
 
     [SkippableFact]
@@ -23,7 +23,7 @@ public sealed class LostConnectionTests(BrokenPage broken) : IClassFixture<Broke
     {
         await AskAsync(page, "checkout", BrokenLab.Client, "cache", BrokenLab.Cache);
         var answer = page.GetByRole(AriaRole.Main);
-        await Expect(answer.GetByRole(AriaRole.Heading, new() { Name = "✗ No" })).ToBeVisibleAsync();
+        await Expect(answer.GetByRole(AriaRole.Heading, new() { Name = "can't reach" })).ToBeVisibleAsync();
         await Expect(answer.GetByText("del-flows br-fabric").First).ToBeVisibleAsync();
     });
 
@@ -32,7 +32,7 @@ public sealed class LostConnectionTests(BrokenPage broken) : IClassFixture<Broke
     {
         var main = page.GetByRole(AriaRole.Main);
         await main.GetByRole(AriaRole.Group, new() { Name = "Map of the traffic" }).GetByText("⊘ denied", new() { Exact = true }).ClickAsync();
-        await Expect(main.GetByRole(AriaRole.Heading, new() { Name = "✗ No" })).ToBeVisibleAsync();
+        await Expect(main.GetByRole(AriaRole.Heading, new() { Name = "can't reach" })).ToBeVisibleAsync();
         await Expect(main.GetByRole(AriaRole.Listitem).Filter(new() { HasText = "NetworkPolicy shop/lock-database changed" }).First).ToBeVisibleAsync();
     });
 
@@ -44,7 +44,7 @@ public sealed class LostConnectionTests(BrokenPage broken) : IClassFixture<Broke
         var row = main.GetByRole(AriaRole.Row).Filter(new() { HasText = "tcp/8080" }).Filter(new() { HasText = "denied" });
         await Expect(row).ToContainTextAsync(new Regex($"{BrokenLab.Client}.*{BrokenLab.Database}.*shop/database.*denied", RegexOptions.Singleline));
         await row.GetByRole(AriaRole.Link, new() { Name = "Why?" }).ClickAsync();
-        await Expect(main.GetByRole(AriaRole.Heading, new() { Name = "✗ No" })).ToBeVisibleAsync();
+        await Expect(main.GetByRole(AriaRole.Heading, new() { Name = "can't reach" })).ToBeVisibleAsync();
     });
 
     [SkippableFact]

@@ -31,7 +31,7 @@ public sealed partial class PeopleTests(MadeUpPage made)
                 await page.Keyboard.PressAsync("Enter");
                 await Expect(box).ToHaveValueAsync(name);
             }
-            await Expect(page.GetByRole(AriaRole.Heading, new() { Name = "✗ No" })).ToBeVisibleAsync();
+            await Expect(page.GetByRole(AriaRole.Heading, new() { Name = "can't reach" })).ToBeVisibleAsync();
             await TabToAsync(page, page.GetByRole(AriaRole.Slider, new() { Name = "Moment" }));
             await page.Keyboard.PressAsync("ArrowLeft");
             await Expect(page).ToHaveURLAsync(Moment);

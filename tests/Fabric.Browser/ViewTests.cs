@@ -16,7 +16,7 @@ public sealed class ViewTests(MadeUpPage made)
     /// <summary>Each view with something that it shows once it is complete.</summary>
     private static readonly (string Address, string Complete)[] s_views =
     [
-        ("/", "2 nodes"), ("/reach", "source and destination"), (Colourful, "What to do"),
+        ("/", "2 nodes"), ("/reach", "source and destination"), (Colourful, "can't reach"),
         ("/pods", MadeUpJournals.Client), ($"/pods?on=pod:{MadeUpJournals.Client}", "10.244.1."), ("/policies", "lock-database"),
         ("/changes", "lock-database"), ("/event?node=node-b&nr=2", "br-fabric"), ("/flows", "No flow record"), ("/services", "No Service"),
         ("/addresses", "no virtual IP"), ("/nodes", "node-b"),

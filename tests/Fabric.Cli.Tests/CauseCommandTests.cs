@@ -27,17 +27,6 @@ public sealed class CauseCommandTests
         Golden.Check(string.Join(' ', arguments).Replace(':', '-').Replace('=', '-').Replace(',', '-'), run.Stdout);
     }
 
-    [Fact]
-    public async Task Why_of_an_address_alone_says_who_has_it()
-    {
-        await using var story = await Story.TellAsync();
-
-        var why = await CliBinary.RunAsync(NoAgent, "why", "10.244.2.17", "--journal", story.Path);
-        var explained = await CliBinary.RunAsync(NoAgent, "explain", "ip", "10.244.2.17", "--journal", story.Path);
-
-        Assert.Equal((0, explained.Stdout, ""), (why.ExitCode, why.Stdout, why.Stderr));
-    }
-
     [Theory]
     [InlineData("flows", "explain", "flow", "ip,nw_src=10.244.1.3")]
     [InlineData("ports", "explain", "port", "default/db-0")]
@@ -61,8 +50,8 @@ public sealed class CauseCommandTests
     [InlineData("timeline default/db-0", "timeline 9b8a7c")]
     [InlineData("explain port default/db-0", "explain port db-0 -n default")]
     [InlineData("explain port default/web-0 --at 2026-05-04T03:02:31Z", "explain port default/web --at 2026-05-04T03:02:31Z")]
-    [InlineData("events --pod default/web-0", "events sts/web")]
-    [InlineData("events --pod default/db-0 --limit 3", "events db -A -n 3")]
+    [InlineData("events default/web-0", "events sts/web")]
+    [InlineData("events default/db-0 --limit 3", "events db -A --limit 3")]
     [InlineData("explain ip 10.244.1.3", "explain ip pod/db-0")]
     [Trait("Tier", "release")]
     public async Task Each_name_of_a_pod_gives_the_same_answer(string qualified, string other)

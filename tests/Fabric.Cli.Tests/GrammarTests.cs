@@ -65,7 +65,7 @@ public sealed partial class GrammarTests
     [InlineData("trace shop/web-0 db", false)]
     [InlineData("events", false)]
     [InlineData("events web-0", true)]
-    [InlineData("events --pod shop/web-0", false)]
+    [InlineData("events shop/web-0", false)]
     [InlineData("observe --pod web", false)]
     [InlineData("observe --pod deploy/web", true)]
     [InlineData("domains api.example.org", false)]
@@ -73,16 +73,6 @@ public sealed partial class GrammarTests
     [InlineData("status", false)]
     public void The_plugin_passes_the_current_namespace_only_if_it_matters(string line, bool isNeeded) =>
         Assert.Equal(isNeeded, NamespaceOptions.NeedsContext(FabricCommand.BuildRoot().Parse(line)));
-
-    [Theory]
-    [InlineData("-n 20", "--limit 20")]
-    [InlineData("-n20 -n shop", "--limit=20 -n shop")]
-    [InlineData("-n=20", "--limit=20")]
-    [InlineData("-fn 20", "-f --limit 20")]
-    [InlineData("--namespace 20", "--namespace 20")]
-    [InlineData("-n 2nd", "-n 2nd")]
-    public void A_number_after_n_is_the_limit_of_events(string written, string meant) =>
-        Assert.Equal(meant, string.Join(' ', EventsCommand.ExpandShortLimit(written.Split(' '))));
 
     private static string Help(string line)
     {

@@ -1,3 +1,5 @@
+using System.Text.Json;
+using Fabric.WhatIf;
 using System.Diagnostics;
 
 namespace Fabric.Cli.Tests;
@@ -102,7 +104,7 @@ public sealed class KubectlPluginTests : IDisposable
     [Theory]
     [InlineData("trace deploy/web svc/db", "trace deploy/web svc/db --default-namespace shop")]
     [InlineData("-A observe web", "observe web -A")]
-    [InlineData("-n bank events -n 20", "events --limit 20 -n bank")]
+    [InlineData("-n bank events --limit 20", "events --limit 20 -n bank")]
     public async Task Unqualified_names_are_in_kubectls_current_namespace(string arguments, string sent) =>
         Assert.EndsWith($"-- fabric --mark-success {sent}\n", (await RunAsync("x7 node-b True\n", arguments.Split(' '))).Asked, StringComparison.Ordinal);
 
@@ -175,13 +177,12 @@ public sealed class KubectlPluginTests : IDisposable
         var file = Path.Combine(_folder.FullName, "policy.yaml");
         await File.WriteAllTextAsync(file, "apiVersion: networking.k8s.io/v1\nkind: NetworkPolicy\nmetadata: {name: db}\nspec: {}\n---\nkind: Secret\n");
 
-        var run = await RunAsync("fabric-node-a1 node-a True\n", "policy", "test", "-f", file, "--delete", "old", "-o=json");
+        var run = await RunAsync("fabric-node-a1 node-a True\n", "what-if", "-f", file, "--delete", "netpol/old", "-o=json");
 
         Assert.Equal((0, ""), (run.ExitCode, run.Stderr));
-        Assert.EndsWith("exec -n fabric-system -i fabric-node-a1 -c fabric-node -- fabric --mark-success policy test -f - -n shop -o json --delete old\n", run.Asked, StringComparison.Ordinal);
-        Assert.Equal(
-            """{"apiVersion":"v1","kind":"List","items":[{"apiVersion":"networking.k8s.io/v1","kind":"NetworkPolicy","metadata":{"name":"db"},"spec":{}}]}""",
-            await File.ReadAllTextAsync(Path.Combine(_folder.FullName, "input")));
+        Assert.EndsWith("exec -n fabric-system -i fabric-node-a1 -c fabric-node -- fabric --mark-success what-if --input -n shop -o json\n", run.Asked, StringComparison.Ordinal);
+        var input = JsonSerializer.Deserialize(await File.ReadAllTextAsync(Path.Combine(_folder.FullName, "input")), WhatIfJson.Default.WhatIfInput)!;
+        Assert.Equal(["NetworkPolicy shop/db", "NetworkPolicy shop/old"], input.Change.Objects.Select(proposed => $"{proposed.Id}"));
     }
 
     [Fact]

@@ -25,7 +25,7 @@ public sealed partial class OutputTests
     [InlineData("flows")]
     [InlineData("actors")]
     [InlineData("actors", "port/4f1d3f3b0c5e")]
-    [InlineData("events", "--pod", "default/web-0")]
+    [InlineData("events", "default/web-0")]
     [InlineData("events", "--limit", "4", "--verbose")]
     public async Task A_command_prints_what_its_golden_text_says(params string[] arguments)
     {
@@ -107,8 +107,6 @@ public sealed partial class OutputTests
         admin.Node.Upgrade = new UpgradeStatus(1, IsFinal: false, [], null, null);
         await SaysAsync("not final: agents can roll back to the previous release until fabric upgrade finalize");
         admin.Node.Upgrade = new UpgradeStatus(2, IsFinal: true, [], TimeSpan.FromHours(72), null);
-        await SaysAsync("final: agents of earlier releases can no longer join");
-        admin.Node.Upgrade = new UpgradeStatus(1, IsFinal: false, [], null, null) { IsNewCluster = true };
         Assert.DoesNotContain("upgrade", (await CliBinary.RunAsync(admin.SocketPath, "status")).Stdout, StringComparison.Ordinal);
 
         async Task SaysAsync(string expected) =>

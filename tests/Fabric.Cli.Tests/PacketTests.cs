@@ -77,7 +77,8 @@ public sealed class PacketTests : IAsyncLifetime
         Assert.False(traced.RootElement.GetProperty("isAnswered").GetBoolean());
         Assert.Equal(Foreign, traced.RootElement.GetProperty("packet").GetProperty("hops")[0].GetProperty("steps").EnumerateArray().Last()
             .GetProperty("flow").GetString());
-        Assert.True(told.RootElement.GetProperty("flips").EnumerateArray().Single().GetProperty("isDecisive").GetBoolean());
+        var incident = told.RootElement.GetProperty("diagnosis").GetProperty("incidents").EnumerateArray().Single();
+        Assert.Equal("node-a", incident.GetProperty("events").GetProperty("node").GetString());
     }
 
     [Fact]
@@ -102,7 +103,7 @@ public sealed class PacketTests : IAsyncLifetime
         var none = await CliBinary.RunAsync("/nonexistent.sock", [.. question, "--since", _whole, "--until", "2026-05-04T00:00:00Z"]);
 
         Assert.Equal((0, ""), (whole.ExitCode, whole.Stderr));
-        Assert.Contains("\n✓ at 2026-05-04 02:00:00.024: delivered to pod default/db on node-b, and answered\n", whole.Stdout, StringComparison.Ordinal);
+        Assert.StartsWith("? default/web is allowed to reach default/db", whole.Stdout, StringComparison.Ordinal);
         Assert.DoesNotContain("tunnel to node-a closed", whole.Stdout, StringComparison.Ordinal);
         Assert.Equal((2, ""), (none.ExitCode, none.Stdout));
         Assert.Contains($"from {_whole} to", none.Stderr, StringComparison.Ordinal);
@@ -156,6 +157,6 @@ public sealed class PacketTests : IAsyncLifetime
         Assert.Equal(0, table.ExitCode);
         Assert.DoesNotContain("✗", table.Stdout, StringComparison.Ordinal);
         using var answer = JsonDocument.Parse(json.Stdout);
-        Assert.True(Assert.Single(answer.RootElement.GetProperty("flips").EnumerateArray()).GetProperty("isForBetter").GetBoolean());
+        Assert.Empty(answer.RootElement.GetProperty("diagnosis").GetProperty("incidents").EnumerateArray());
     }
 }

@@ -21,7 +21,8 @@ public sealed class EventCatalogTests
         var manifest = string.Join('/', example.Split('.').Take(2));
         Assert.True(ClusterEvents.Catalog.TryDecode(manifest, stored, out var e));
         // An upgrade is finalized in the form of its own level.
-        Assert.Equal(manifest, ClusterEvents.Catalog.ManifestOf(e, (e as MembershipEvent.UpgradeFinalized)?.Level ?? FormatLevel.Newest));
+        if (!ClusterEvents.Catalog.Find(manifest)!.IsSuperseded)
+            Assert.Equal(manifest, ClusterEvents.Catalog.ManifestOf(e, (e as MembershipEvent.UpgradeFinalized)?.Level ?? FormatLevel.Newest));
         Assert.NotEmpty(e.Describe());
         var again = JsonNode.Parse(ClusterEvents.Catalog.Encode(e));
         Assert.True(JsonNode.DeepEquals(JsonNode.Parse(stored), again), again!.ToJsonString());

@@ -80,7 +80,7 @@ public abstract partial class NodeJournalContract : JournalContract
     [Fact]
     public async Task Raising_the_format_level_is_permanent()
     {
-        Assert.Equal(FormatLevel.First, NodeJournal.Level);
+        Assert.Equal(FormatLevel.OldestWritten, NodeJournal.Level);
         await NodeJournal.RaiseLevelAsync(FormatLevel.Newest, default);
         await NodeJournal.RaiseLevelAsync(FormatLevel.First, default);
         Assert.Equal(FormatLevel.Newest, NodeJournal.Level);

@@ -113,8 +113,8 @@ internal sealed class Demo(Report report, Store store)
 
     private void ShowStory(Pod pod)
     {
-        var story = pod.Node.Fabric("events", "--pod", $"{Sandbox.PodNamespace}/{pod.Name}");
-        report.Command($"fabric events --pod {Sandbox.PodNamespace}/{pod.Name}", story);
+        var story = pod.Node.Fabric("events", $"{Sandbox.PodNamespace}/{pod.Name}");
+        report.Command($"fabric events {Sandbox.PodNamespace}/{pod.Name}", story);
         report.Line();
         report.Expect(story.Contains("requested", StringComparison.Ordinal) && story.Contains("ready", StringComparison.Ordinal),
             "from request to ready");

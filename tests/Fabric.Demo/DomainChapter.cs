@@ -53,7 +53,7 @@ internal sealed class DomainChapter(Report report, LabApi api, LabNamespace outs
         Ask(node, "domains");
 
         report.Expect(await BecomesAsync(() => !Connects(web, Api, s_briefly)), "after the TTL and the grace period, the old address takes no new connection");
-        var why = Ask(node, "why", "shop/web", Api, "--port", $"{Port}", "--since", "8s", "--no-confirm");
+        var why = Ask(node, "why", "shop/web", Api, "--port", $"{Port}", "--since", "8s");
         report.Expect(why.Contains("The answer had expired", StringComparison.Ordinal), "the history names the answer, its resolver and its expiry");
         report.Expect(Ask(node, "observe", "--since", "1m", "--domain", "*.tracker.example").Contains("ads.tracker.example", StringComparison.Ordinal),
             "the flow records have names");

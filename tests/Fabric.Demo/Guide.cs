@@ -11,7 +11,7 @@ internal static class Guide
 
               export FABRIC_ADMIN_SOCKET={Places.Folder}/node-a/admin.sock PATH=$PATH:{Places.Binaries}
               fabric status                                    # the node; also members, mesh, ports, ips, flows
-              fabric events --pod demo/a-1                     # all that happened to a pod
+              fabric events demo/a-1                           # all that happened to a pod
               fabric events --follow                           # what happens from now on
               fabric observe                                   # new connections; --since 1h shows the past
               ip netns exec {Places.Prefix}a-1 ping {pods[^2].Address}     # from pod a-1 to pod {pods[^2].Name}; or bash instead of ping

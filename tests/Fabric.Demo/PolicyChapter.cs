@@ -43,8 +43,8 @@ internal sealed class PolicyChapter(Report report, LabApi api, CancellationToken
         await File.WriteAllTextAsync(path, $"{DefaultDeny}\n---\n{Allowance}\n", cancellationToken);
         report.Line("\n   Only web is to reach db, and all other ingress in shop is to be denied. Which connections would that cut?");
         report.Command("cat policy.yaml", await File.ReadAllTextAsync(path, cancellationToken));
-        var tested = Ask(asked, "fabric policy test -f policy.yaml", "policy", "test", "-f", path);
-        report.Expect(tested.Contains("shop/cron  shop/db", StringComparison.Ordinal) && !tested.Contains("shop/web ", StringComparison.Ordinal),
+        var tested = Ask(asked, "fabric what-if -f policy.yaml", "what-if", "-f", path);
+        report.Expect(tested.Contains("✗ shop/cron → shop/db", StringComparison.Ordinal) && !tested.Contains("✗ shop/web ", StringComparison.Ordinal),
             "cron would lose the database, and web would not; nothing has changed yet");
 
         api.Apply(DefaultDeny);

@@ -22,17 +22,16 @@ public sealed class AgentClusterTests(AgentClusterLab lab) : IClassFixture<Agent
         Assert.Single(there["ports"]!.AsArray());
         var everywhere = (await FabricTool.RunAsync(lab.First, "ports", "--all-nodes")).MustEndWith(0).Stdout;
         Assert.All(lab.Nodes, node => Assert.Contains($"{node.Lab.Name}:\n", everywhere, StringComparison.Ordinal));
-        var events = (await FabricTool.RunAsync(lab.First, "events", "--all-nodes", "--pod", "default/none", "-o", "json")).MustEndWith(0).Stdout;
+        var events = (await FabricTool.RunAsync(lab.First, "events", "--all-nodes", "default/none", "-o", "json")).MustEndWith(0).Stdout;
         Assert.Empty(events);
 
         using var other = await lab.First.AddPodAsync();
         // Neither pod is on the node that is asked: one journal alone knows only half of the way.
-        var why = await FabricTool.RunAsync(lab.Second, "why", other.Address, pod.Address, "--no-confirm", "-o", "json");
-        Assert.True(why.MustEndWith(0).Json["isAnswered"]!.GetValue<bool>());
-        Assert.EndsWith($" on {lab.Third.Lab.Name}, and answered", $"{why.Json["now"]}", StringComparison.Ordinal);
+        var why = await FabricTool.RunAsync(lab.Second, "why", other.Address, pod.Address, "-o", "json");
+        Assert.Matches("^(works|allowed)$", $"{why.MustEndWith(0).Json["diagnosis"]!["status"]}");
         Assert.Empty(why.Json["diagnosis"]!["missing"]!.AsArray());
-        var lately = await FabricTool.RunAsync(lab.Second, "why", other.Address, pod.Address, "--no-confirm", "--since", "1s", "-o", "json");
-        Assert.True(lately.MustEndWith(0).Json["isAnswered"]!.GetValue<bool>());
+        var lately = await FabricTool.RunAsync(lab.Second, "why", other.Address, pod.Address, "--since", "1s", "-o", "json");
+        Assert.Matches("^(works|allowed)$", $"{lately.MustEndWith(0).Json["diagnosis"]!["status"]}");
         await AssertFindsAsync(pod, "explain", "port", pod.ContainerId);
         await AssertFindsAsync(pod, "explain", "ip", pod.Address);
         await AssertFindsAsync(pod, "ip", "history", pod.Address);

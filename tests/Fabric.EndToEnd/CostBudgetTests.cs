@@ -19,7 +19,7 @@ public sealed class CostBudgetLab() : KubernetesLab(1, isStore: true, ("pod-cidr
 /// <summary>Counts that stand for the agent's speed and size. Lower a budget when you can. Raising one costs every node.</summary>
 public sealed class CostBudgetTests(CostBudgetLab lab, ITestOutputHelper output) : IClassFixture<CostBudgetLab>
 {
-    // The counts are exact. The cheapest ADD allocates about 365 kB.
+    // The counts are exact. An ADD allocates about 361 kB.
     private const int AddCommits = 7, AddTransactions = 1, AddNetlinkMessages = 16, AddAllocatedBytes = 380_000;
 
     // The native agent counts all assemblies that it was compiled from, also those of features that are off.
@@ -94,20 +94,15 @@ public sealed class CostBudgetTests(CostBudgetLab lab, ITestOutputHelper output)
         return pod;
     }
 
-    /// <returns>The mean counts of the ADDs, and the least memory: on a busy machine, some ADDs allocate about 45 kB more.</returns>
+    /// <returns>The mean cost of the ADDs.</returns>
     private async Task<Cost> CostOfAddingAsync(List<Pod> pods)
     {
         var before = await CountAsync();
-        List<long> totals = [before.AllocatedBytes];
         foreach (var pod in pods)
-        {
             await pod.AddAsync();
-            totals.Add((await MeteredAgent.ReadCountersAsync(lab.First)).AllocatedBytes);
-        }
-        long[] allocated = [.. totals.Zip(totals.Skip(1), (start, end) => end - start)];
-        output.WriteLine($"bytes allocated by each ADD: {string.Join(", ", allocated)}");
         var after = await CountAsync();
-        return new Cost(Mean(cost => cost.Commits), Mean(cost => cost.Transactions), Mean(cost => cost.NetlinkMessages), allocated.Min());
+        return new Cost(
+            Mean(cost => cost.Commits), Mean(cost => cost.Transactions), Mean(cost => cost.NetlinkMessages), Mean(cost => cost.AllocatedBytes));
 
         long Mean(Func<Cost, long> counter) => (long)Math.Round((double)(counter(after) - counter(before)) / pods.Count);
     }

@@ -7,7 +7,7 @@ namespace Fabric.EndToEnd;
 public sealed class KubeadmLab : KubeletLab
 {
     /// <summary>The name in docs/install/upgrade.md. UpgradeTests covers two different releases.</summary>
-    internal const string NextImage = "registry.example/fabric:0.2.0";
+    internal const string NextImage = "registry.example/fabric:0.3.0";
 
     protected override string? Missing => base.Missing ?? LabKubeadm.Missing;
 

@@ -39,7 +39,7 @@ public sealed class GuideExampleTests(GuideLab lab)
         await AnswersAsync(web.Network!, $"{db.Addresses[0]}", "db ");
 
         lab.Manual.Shell("sed -i s/app:.api/app:\\ other/ policy.yaml");
-        Assert.Contains("1 would be cut", lab.Manual.Shell("kubectl fabric policy test -f policy.yaml || [ $? = 4 ]"), StringComparison.Ordinal);
+        Assert.Contains("1 connection would break", lab.Manual.Shell("kubectl fabric what-if -f policy.yaml || [ $? = 4 ]"), StringComparison.Ordinal);
 
         lab.Manual.Run("guides/network-policies.md", "Allow the API server, nodes or the outside");
         lab.Manual.Shell("kubectl delete -f operator.yaml");

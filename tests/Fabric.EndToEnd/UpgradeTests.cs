@@ -29,34 +29,20 @@ public abstract class EarlierAgentLab(string? program) : EndToEndLab(3, ("remoti
 
 public sealed class UpgradeLab() : EarlierAgentLab(Shipped.ReleasedAgent);
 
-public sealed class FinalUpgradeLab() : EarlierAgentLab(Shipped.OlderFormatAgent);
-
-/// <summary>From an earlier release to this one and back: no packet is lost, no pod CIDR moves, and one node runs the singletons.</summary>
+/// <summary>An upgrade from the last release loses no packet, and can be rolled back until it is final. After that the earlier agent is refused.</summary>
 [Trait("Tier", "all")]
 [Collection(EarlierAgentLab.Collection)]
 public sealed class UpgradeTests(UpgradeLab lab) : IClassFixture<UpgradeLab>
 {
     [SkippableFact]
-    public Task Node_by_node_there_and_back_loses_nothing() => lab.TestAsync(lab.UpgradeRollBackAndUpgradeAsync);
-}
-
-/// <summary>An upgrade to a new format of journals can be rolled back until it is final. After that the earlier agent refuses what it can't read.</summary>
-[Trait("Tier", "all")]
-[Collection(EarlierAgentLab.Collection)]
-public sealed class FinalUpgradeTests(FinalUpgradeLab lab) : IClassFixture<FinalUpgradeLab>
-{
-    [SkippableFact]
     public Task The_earlier_agent_runs_until_the_upgrade_is_final() => lab.TestAsync(async () =>
     {
+        // A cluster of the last release writes the first format for three days.
+        Assert.Equal(FormatLevel.First, await LevelOfAsync(lab.First));
         await lab.UpgradeRollBackAndUpgradeAsync();
+        Assert.Equal(FormatLevel.OldestWritten, (await NodeAdmin.StatusAsync(lab.First)).Upgrade!.Format);
         await MustBecomeFinalAsync();
-        var last = lab.Nodes[^1];
-        using var kept = await last.AddPodAsync();
-        last.Namespace.Ip("link", "set", kept.HostInterface, "down");
-        await LabWait.UntilAsync(
-            async () => (await last.EventsAsync()).Any(e => e.Envelope.Manifest == "link-repaired/1"), "events are written in their own form");
-        await MustRefuseAsync(last);
-        (await kept.DelAsync()).MustSucceed();
+        await MustRefuseAsync(lab.Nodes[^1]);
         await MustLeaveOutAsync();
     });
 
@@ -84,7 +70,7 @@ public sealed class FinalUpgradeTests(FinalUpgradeLab lab) : IClassFixture<Final
     private static async Task MustRefuseAsync(EndToEndNode node)
     {
         Assert.Equal(0, node.Agent!.Terminate());
-        node.Program = Shipped.OlderFormatAgent;
+        node.Program = Shipped.ReleasedAgent;
         node.Launch();
         await LabWait.UntilAsync(() => Task.FromResult(node.Agent.HasExited), "the earlier release gives up", TimeSpan.FromSeconds(60));
         Assert.Contains($"use a version that reads format {FormatLevel.Newest}", node.Log, StringComparison.Ordinal);

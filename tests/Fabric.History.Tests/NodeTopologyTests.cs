@@ -47,21 +47,19 @@ public sealed class NodeTopologyTests
         Assert.Equal(longer.Extent.LastOrdering, later.Seconds.Sum(second => second.Events));
     }
 
-    [Theory]
-    [InlineData(1)]
-    [InlineData(2)]
-    [InlineData(3)]
-    public async Task Each_moment_of_a_random_journal_equals_a_full_replay_in_each_format(int level)
+    [Fact]
+    public async Task Each_moment_of_a_random_journal_with_all_formats_equals_a_full_replay()
     {
-        var features = NodeEventSamples.All.Values.OfType<IObservedEvent>().ToArray();
+        var features = NodeEventSamples.All.Where(sample => sample.Value is IObservedEvent).ToArray();
         for (var seed = 1; seed <= TestTier.Cases(10); seed++)
         {
             var (random, at) = (new Random(seed), Story.Start);
-            await using var journal = new WrittenJournal(new NodeName("node-a")) { Level = level };
+            await using var journal = new WrittenJournal(new NodeName("node-a"));
             for (var left = 60; left > 0; left--)
             {
-                var e = features[random.Next(features.Length)];
-                await journal.HappenAsync(ClusterObserver.Id(e.Source), at = at.AddMilliseconds(random.Next(2000)), e);
+                var (name, e) = features[random.Next(features.Length)];
+                await journal.HappenAsync(ClusterObserver.Id(((IObservedEvent)e).Source), at = at.AddMilliseconds(random.Next(2000)), e,
+                    stored: EventFixtures.Stored(name));
                 if (random.Next(25) == 0)
                     await journal.SaveSnapshotAsync(NodeStateSnapshot.Of(journal.State));
             }

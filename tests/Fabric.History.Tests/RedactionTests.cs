@@ -166,9 +166,8 @@ public sealed class RedactionTests
 
     [Fact]
     public void Every_redacted_event_can_still_be_read_in_each_format() => Assert.All(
-        from e in NodeEventSamples.All.Values
-        from level in Enumerable.Range(NodeEvents.Catalog.LevelOf(e), FormatLevel.Newest - NodeEvents.Catalog.LevelOf(e) + 1)
-        select new Snapshot(new PersistenceId("bridge", "b"), 1, NodeEvents.Catalog.ManifestOf(e, level), default, NodeEvents.Catalog.Encode(e, level)),
+        from fixture in NodeEventSamples.All.Keys.Select(EventFixtures.Stored)
+        select new Snapshot(new PersistenceId("bridge", "b"), 1, fixture.Manifest, default, fixture.Payload),
         stored => Assert.True(NodeEvents.Catalog.TryDecode(stored.Manifest, _redaction.RewriteSnapshot(stored).Payload.Span, out _)));
 
     [Fact]

@@ -28,16 +28,13 @@ internal sealed class WrittenJournal : IAsyncDisposable
 
     public string Path { get; }
 
-    /// <summary>The journal format in which events are encoded.</summary>
-    public int Level { get; init; } = FormatLevel.Newest;
-
     public NodeState State { get; private set; } = NodeState.Initial;
 
     public long HeadOf(PersistenceId stream) => _heads.GetValueOrDefault(stream);
 
     /// <returns>A reference to the event, for use as the cause of later events.</returns>
     public async Task<Causation> HappenAsync(PersistenceId stream, DateTimeOffset at, IEvent e, Causation? cause = null, string? request = null,
-        ObjectRef? about = null)
+        ObjectRef? about = null, (string Manifest, byte[] Payload)? stored = null)
     {
         var head = HeadOf(stream);
         var envelope = new EventEnvelope
@@ -47,12 +44,12 @@ internal sealed class WrittenJournal : IAsyncDisposable
             CommitId = new CommitId(_node.Value, 7, ++_commits),
             Hlc = new Hlc(at.ToUnixTimeMilliseconds(), 0),
             WallTime = at,
-            Manifest = NodeEvents.Catalog.ManifestOf(e, Level),
+            Manifest = stored?.Manifest ?? NodeEvents.Catalog.ManifestOf(e),
             Correlation = request is null ? CorrelationId.None : new CorrelationId(request),
             Causation = cause,
             ObjectRef = about,
             Crc32C = 0,
-            Payload = NodeEvents.Catalog.Encode(e, Level),
+            Payload = stored?.Payload ?? NodeEvents.Catalog.Encode(e),
         }.WithChecksum();
         ImmutableArray<InternedText> texts = [.. e is IInterningEvent i ? i.Texts.Select(t => new InternedText(t.Id, t.Text)) : []];
         if (await _journal.AppendAsync(new Append(stream, head, [envelope], Durability.Process, texts), CancellationToken.None)

@@ -18,11 +18,11 @@ public sealed class HostConnectionsTests
         Send(host, PodV6, OtherV6, 4);
         Assert.Equal(4, Known(host).Length);
 
-        using var connections = HostConnections.OpenIn(host.Handle);
-        Assert.Equal(2, connections.Forget(IPAddress.Parse(Pod)));
-        Assert.Equal(0, connections.Forget(IPAddress.Parse(Pod)));
+        using var connections = host.Handle.Run(HostConnections.Open);
+        Assert.Equal(2, connections.ForgetInZones([(0, IPAddress.Parse(Pod))]));
+        Assert.Equal(0, connections.ForgetInZones([(0, IPAddress.Parse(Pod))]));
         Assert.Equal(2, Known(host).Length);
-        Assert.Equal(1, connections.Forget(IPAddress.Parse(PodV6)));
+        Assert.Equal(1, connections.ForgetInZones([(0, IPAddress.Parse(PodV6))]));
         Assert.Contains("dport=3", Assert.Single(Known(host)), StringComparison.Ordinal);
     }
 
@@ -34,7 +34,7 @@ public sealed class HostConnectionsTests
         Send(host, Other, Other, 5);
         Send(host, Other, Other, 6);
         Send(host, OtherV6, PodV6, 5);
-        using var connections = HostConnections.OpenIn(host.Handle);
+        using var connections = host.Handle.Run(HostConnections.Open);
         var pod = IPAddress.Parse(Pod);
         var asked = new List<string>();
 
@@ -59,7 +59,7 @@ public sealed class HostConnectionsTests
             """);
         Send(host, Other, Service, 8);
         Send(host, Pod, Other, 9);
-        using var connections = HostConnections.OpenIn(host.Handle);
+        using var connections = host.Handle.Run(HostConnections.Open);
 
         Assert.Equal(1, connections.ForgetTranslatedTo(IPAddress.Parse(Pod)));
         Assert.Contains("dport=9", Assert.Single(Known(host)), StringComparison.Ordinal);
@@ -73,8 +73,8 @@ public sealed class HostConnectionsTests
         host.Exec("nft", "add rule ip t raw udp dport 7 ct zone set 7");
         Send(host, Pod, Other, 7);
         Assert.Contains("zone=7", Assert.Single(Known(host)), StringComparison.Ordinal);
-        using var connections = HostConnections.OpenIn(host.Handle);
-        Assert.Equal(0, connections.Forget(IPAddress.Parse(Pod)));
+        using var connections = host.Handle.Run(HostConnections.Open);
+        Assert.Equal(0, connections.ForgetInZones([(0, IPAddress.Parse(Pod))]));
         Assert.Single(Known(host));
     }
 
@@ -90,7 +90,7 @@ public sealed class HostConnectionsTests
         Send(host, Other, Pod, 8);
         Send(host, Other, Other, 8);
         Send(host, Pod, Other, 9);
-        using var connections = HostConnections.OpenIn(host.Handle);
+        using var connections = host.Handle.Run(HostConnections.Open);
 
         var count = connections.ForgetInZones(
             [(4011, IPAddress.Parse(Pod)), .. Enumerable.Range(1, further).Select(i => ((ushort)4011, IPAddress.Parse($"10.1.0.{i}")))]);

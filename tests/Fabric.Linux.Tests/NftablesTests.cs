@@ -89,10 +89,6 @@ public sealed class NftablesTests(ITestOutputHelper output)
         Assert.Contains("snat ip6 to fd00:10:0:1::2", first, StringComparison.Ordinal);
         Assert.Contains("udp dport 6081 iifname \"fabt-gw\" ip daddr @vteps4 drop", first, StringComparison.Ordinal);
         Assert.Contains("ip daddr @vteps4 udp dport 6081 drop", first, StringComparison.Ordinal);
-        nft.Run(NodeRuleset.RenderVteps("fab-t", [IPAddress.Parse("172.18.0.9")]));
-        var moved = scratch.Exec("nft", "list", "ruleset");
-        Assert.Contains("elements = { 172.18.0.9 }", moved, StringComparison.Ordinal);
-        Assert.DoesNotContain("172.18.0.3", moved, StringComparison.Ordinal);
     }
 
     [SkippableFact]

@@ -84,8 +84,7 @@ public sealed partial class PodLinkTests
 
         Assert.NotEqual(first.PodIndex, second.PodIndex);
         Assert.False(second.Adopted);
-        Assert.True(link.DeleteHostEnd("fabt1", "c1/eth0"));
-        Assert.False(link.DeleteHostEnd("fabt1", "c1/eth0"));
+        Assert.True(host.DeleteLink(first.HostIndex));
         Assert.Equal(["lo", "eth0"], Names(pod));
         Assert.Equal("10.1.0.1", Tool.IpJson(pod, "-4", "route", "show", "default")[0]
             .GetProperty("gateway").GetString());
@@ -177,9 +176,6 @@ public sealed partial class PodLinkTests
 
         Assert.False(new PodLink(host).Attach(Spec(pod)).Adopted);
         Assert.Equal(["lo", "eth0"], Names(pod));
-        Tool.Run("ip", "-n", node.Name, "link", "set", "fabt1", "alias", "");
-        Assert.Throws<PodLinkException>(() => new PodLink(host).DeleteHostEnd("fabt1", "c1/eth0"));
-        Assert.True(new PodLink(host).DeleteHostEnd("fabt1", "c1/eth0", 4711));
     }
 
     [SkippableTheory]
@@ -213,13 +209,9 @@ public sealed partial class PodLinkTests
         var link = new PodLink(host);
 
         var attach = Assert.Throws<PodLinkException>(() => link.Attach(Spec(pod)));
-        var delete = Assert.Throws<PodLinkException>(() => link.DeleteHostEnd("fabt1", "c1/eth0"));
-        var left = link.DeleteHostEnds(new Dictionary<string, string> { ["fabt1"] = "c1/eth0" }, 666);
 
         Assert.Equal(PodLinkFailure.ForeignHostLink, attach.Reason);
-        Assert.Equal(PodLinkFailure.ForeignHostLink, delete.Reason);
         Assert.Contains("somebody else", attach.Message, StringComparison.Ordinal);
-        Assert.Equal(["fabt1"], left);
         var untouched = Tool.IpJson(node, "link", "show", "fabt1")[0];
         Assert.Equal("somebody else", untouched.GetProperty("ifalias").GetString());
         Assert.Equal("DOWN", untouched.GetProperty("operstate").GetString());
@@ -289,30 +281,6 @@ public sealed partial class PodLinkTests
     }
 
     [SkippableFact]
-    public void A_hundred_attachments_are_deleted_in_one_step()
-    {
-        ScratchNamespace.Require();
-        using var node = new ScratchNamespace();
-        using var pod = new ScratchNamespace();
-        using var host = RouteNetlink.OpenIn(node.Handle);
-        var link = new PodLink(host);
-        var attachments = new Dictionary<string, string>();
-        for (var i = 0; i < 100; i++)
-        {
-            link.Attach(Spec(pod, $"c{i}/net{i}", $"fabt{i}") with
-            {
-                InterfaceName = $"net{i}", Mac = null, Addresses = [], Routes = [],
-            });
-            attachments[$"fabt{i}"] = $"c{i}/net{i}";
-        }
-
-        Assert.Empty(link.DeleteHostEnds(attachments, 666));
-
-        Assert.Equal(["lo"], Names(node));
-        Assert.Equal(["lo"], Names(pod));
-    }
-
-    [SkippableFact]
     public void An_announcement_teaches_the_other_end_the_pods_address()
     {
         ScratchNamespace.Require();
@@ -325,7 +293,8 @@ public sealed partial class PodLinkTests
         Tool.Run("ip", "-n", node.Name, "address", "add", "10.1.0.1/24", "dev", "fabt1");
         Tool.Run("ip", "-n", node.Name, "address", "add", "fd00:1::1/64", "dev", "fabt1", "nodad");
 
-        PodLink.Announce(pod.Handle, "eth0", [IPAddress.Parse("10.1.0.5"), IPAddress.Parse("fd00:1::5")]);
+        using var announcer = PodAnnouncer.Open(pod.Handle, "eth0");
+        announcer.Announce([IPAddress.Parse("10.1.0.5"), IPAddress.Parse("fd00:1::5")]);
 
         // The frames cross a veth inside the send: the other end has handled them.
         bool Knows(string address, System.Net.Sockets.AddressFamily family) => SpinWait.SpinUntil(

@@ -82,7 +82,7 @@ public sealed class RouteNetlinkTests
 
         var mtu = Assert.Throws<NetlinkException>(
             () => netlink.ChangeLink(link.Index, new LinkChange { MtuBytes = 70000 }));
-        var route = Assert.Throws<NetlinkException>(() => netlink.AddRoute(
+        var route = Assert.Throws<NetlinkException>(() => netlink.ReplaceRoute(
             new Route.Route { Destination = IPNetwork.Parse("10.8.0.0/16"), Gateway = IPAddress.Parse("10.9.9.9") }));
 
         Assert.Equal("mtu greater than device maximum", mtu.KernelText);
@@ -129,11 +129,10 @@ public sealed class RouteNetlinkTests
             LinkIndex = link.Index, Address = V6, PrefixLength = 64, Flags = AddressFlags.NoDad, IsDeprecated = true,
         };
 
-        netlink.AddAddress(v4);
-        netlink.AddAddress(v6);
+        netlink.ReplaceAddress(v4);
+        netlink.ReplaceAddress(v6);
         netlink.ReplaceAddress(v6);
 
-        Assert.True(Assert.Throws<NetlinkException>(() => netlink.AddAddress(v6)).IsAlreadyPresent);
         var oracle = Tool.IpJson(scratch, "address", "show", "fabt0")[0].GetProperty("addr_info").EnumerateArray()
             .ToDictionary(a => a.GetProperty("local").GetString()!);
         Assert.Equal("link", oracle["10.7.0.1"].GetProperty("scope").GetString());
@@ -157,8 +156,8 @@ public sealed class RouteNetlinkTests
     {
         using var scratch = Scratch(out var netlink);
         var link = Up(netlink);
-        netlink.AddAddress(new() { LinkIndex = link.Index, Address = V4, PrefixLength = 24 });
-        netlink.AddAddress(
+        netlink.ReplaceAddress(new() { LinkIndex = link.Index, Address = V4, PrefixLength = 24 });
+        netlink.ReplaceAddress(
             new() { LinkIndex = link.Index, Address = V6, PrefixLength = 64, Flags = AddressFlags.NoDad });
         var v4 = new Route.Route
         {
@@ -174,9 +173,8 @@ public sealed class RouteNetlinkTests
 
         foreach (var route in (Route.Route[])[v4, v6, connected])
         {
-            netlink.AddRoute(route);
             netlink.ReplaceRoute(route);
-            Assert.True(Assert.Throws<NetlinkException>(() => netlink.AddRoute(route)).IsAlreadyPresent);
+            netlink.ReplaceRoute(route);
         }
 
         var oracle = Tool.IpJson(scratch, "-4", "route", "show", "table", "5000")[0];
@@ -222,25 +220,26 @@ public sealed class RouteNetlinkTests
         Assert.Null(netlink.FindRoute(IPAddress.Parse(own.Contains(':') ? "2001:db8::1" : "192.0.2.1")));
     }
 
-    [SkippableFact]
-    public void A_probe_resolves_a_neighbour_before_any_packet_needs_it()
+    [SkippableTheory]
+    [InlineData(AddressFamily.InterNetwork, "-4")]
+    [InlineData(AddressFamily.InterNetworkV6, "-6")]
+    public void Rules_are_read_back_as_they_were_added_and_as_ip_prints_them(AddressFamily family, string option)
     {
         using var scratch = Scratch(out var netlink);
-        using var other = new ScratchNamespace();
-        using var inside = RouteNetlink.OpenIn(other.Handle);
-        var link = netlink.CreateVeth(
-            new VethPair { Name = "fabt0", PeerName = "fabt1", PeerNamespace = other.Handle });
-        var peer = IPAddress.Parse("10.7.0.2");
-        netlink.AddAddress(new() { LinkIndex = link.Index, Address = V4, PrefixLength = 24 });
-        inside.AddAddress(new() { LinkIndex = link.PeerIndex, Address = peer, PrefixLength = 24 });
-        inside.ChangeLink(link.PeerIndex, new LinkChange { Up = true });
-        netlink.ChangeLink(link.Index, new LinkChange { Up = true });
-        var mac = inside.FindLink(link.PeerIndex)!.Mac;
+        RoutingRule[] rules =
+        [
+            RoutingRule.ForMark(family, 10, 0x77, 5000), RoutingRule.ForMark(family, 11, 0x78, 5000) with { IsInverted = true },
+            new(family, 12, 5000) { InputDevice = "lo", IpProtocol = 17, DestinationPort = 4789, Protocol = RoutingRule.KernelProtocol },
+        ];
 
-        netlink.ProbeNeighbour(link.Index, peer);
+        Array.ForEach(rules, netlink.AddRule);
 
-        Assert.True(SpinWait.SpinUntil(
-            () => netlink.ListNeighbours(AddressFamily.InterNetwork, link.Index).Any(n => mac.Equals(n.Mac)), 5000));
+        Assert.Equal(rules, netlink.ListRules().Where(rule => rule.Table == 5000));
+        Assert.Matches(
+            @"^10:\sfrom all fwmark 0x77 lookup 5000.*\n11:\snot from all fwmark 0x78 lookup 5000.*\n12:\sfrom all iif lo ipproto (udp|17) dport 4789 ",
+            scratch.Exec("ip", option, "rule", "show", "table", "5000"));
+        Array.ForEach(rules, netlink.DeleteRule);
+        Assert.Empty(netlink.ListOwnRules(rule => rule.Table == 5000));
     }
 
     [SkippableFact]
@@ -253,8 +252,7 @@ public sealed class RouteNetlinkTests
             LinkIndex = link.Index, Address = IPAddress.Parse("fd00:7::9"), Mac = PhysicalAddress.Parse("0A580000000F"),
         };
 
-        netlink.AddNeighbour(entry);
-        Assert.True(Assert.Throws<NetlinkException>(() => netlink.AddNeighbour(entry)).IsAlreadyPresent);
+        netlink.ReplaceNeighbour(entry);
         netlink.ReplaceNeighbour(entry with { Mac = PhysicalAddress.Parse("0A580000000E") });
 
         var oracle = Tool.IpJson(scratch, "-6", "neighbour", "show", "fd00:7::9", "dev", "fabt0")[0];

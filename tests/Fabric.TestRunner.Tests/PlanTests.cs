@@ -81,7 +81,7 @@ public sealed class PlanTests
     public void The_gate_needs_no_other_architecture_Debian_release_or_benchmark() => Assert.All(
         s_shards.Where(shard => shard.IsInGate).SelectMany(shard => shard.Jobs), job =>
         {
-            Assert.Equal(Needs.None, job.Needs & (Needs.Arm64 | Needs.OlderFormatAgent));
+            Assert.Equal(Needs.None, job.Needs & Needs.Arm64);
             Assert.Null(Assert.IsType<TestJob>(job).Release);
         });
 

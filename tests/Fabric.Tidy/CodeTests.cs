@@ -90,7 +90,7 @@ public sealed partial class CodeTests
     [Fact]
     public void Tests_name_only_tiers_that_exist()
     {
-        Find(Tree.CSharp, UnknownTier(), match => $"{match}: the tiers are release, all and kernel (CONTRIBUTING.md)");
+        Find(Tree.CSharp, UnknownTier(), match => $"{match}: the tiers are release, all and kernel (docs/development/testing.md)");
         _findings.AssertNone();
     }
 
@@ -99,7 +99,7 @@ public sealed partial class CodeTests
     {
         var others = Tree.CSharp.Under("src/").Except(Tree.CSharp.Under("src/Fabric.Ovs/"))
             .Where(file => !file.Path.EndsWith("Layout.cs", StringComparison.Ordinal));
-        Find(others, PipelineLiteral(), match => $"{match}: name it in the feature's layout, and reserve it (CONTRIBUTING.md)");
+        Find(others, PipelineLiteral(), match => $"{match}: name it in the feature's layout, and reserve it (docs/development/extending.md)");
         _findings.AssertNone();
     }
 

@@ -5,7 +5,7 @@ namespace Fabric.Tidy;
 /// <summary>The layers inside the agent and the data path: each is a folder of the project with a namespace of the same name.</summary>
 public sealed partial class NamespaceTests
 {
-    /// <summary>Each layer may use only those before it, and what lies beside the layers may use none. CONTRIBUTING.md says what belongs where.</summary>
+    /// <summary>Each layer may use only those before it, and what lies beside the layers may use none.</summary>
     private static readonly SortedDictionary<string, string[]> Layers = new(StringComparer.Ordinal)
     {
         ["Fabric.Datapath"] = ["Pipeline", "Drivers", "Reconcile"],

@@ -2,7 +2,7 @@ using System.Xml.Linq;
 
 namespace Fabric.Tidy;
 
-/// <summary>Who may use whom. The table is the wall that keeps the pure parts pure; CONTRIBUTING.md says why.</summary>
+/// <summary>Who may use whom. The table is the wall that keeps the pure parts pure.</summary>
 public sealed class ProjectTests
 {
     private const string AllFeatures = "*";

@@ -15,5 +15,5 @@ runs:
         path: |
           ~/.cache/fabric/agents
           ~/.cache/fabric/uml-*
-        key: tools-${{ hashFiles('scripts/guest/uml*', 'scripts/earlier-agents.sh') }}-${{ github.job }}
-        restore-keys: tools-${{ hashFiles('scripts/guest/uml*', 'scripts/earlier-agents.sh') }}-
+        key: tools-${{ hashFiles('scripts/guest/uml*', 'scripts/released-agent.sh') }}-${{ github.job }}
+        restore-keys: tools-${{ hashFiles('scripts/guest/uml*', 'scripts/released-agent.sh') }}-

@@ -58,7 +58,7 @@ internal sealed class WhatIfRun(WhatIfJob job) : IClusterRecords
     Task<ClusterRecords> IClusterRecords.ReadAsync(RequestQuery query, CancellationToken cancellationToken)
     {
         EndStep();
-        if (query.Namespaces?.SetEquals(job.Namespaces) != true || !query.IsByWorkload)
+        if (query.Namespaces?.SetEquals(job.Namespaces) != true)
             throw new InvalidOperationException($"the nodes' answers were prepared for another query than {query.ToPath()}");
         ImmutableArray<NodeRequests> nodes = [.. Enumerable.Range(0, job.Nodes).Select(job.ReadAnswer)];
         EndStep();
@@ -79,7 +79,7 @@ internal sealed class WhatIfRun(WhatIfJob job) : IClusterRecords
         job.WriteAnswer(WhatIfJob.NodeWithFile, RequestReader.Read(job.Records, node, job.Query, DateTimeOffset.UtcNow, MadeUpWeek.IsOpen, null, default));
         EndStep();
 
-        using var evaluator = new ChangeEvaluator(api, this, node, TimeProvider.System);
+        using var evaluator = new ChangeEvaluator(api, this, TimeProvider.System);
         var result = await evaluator.PredictAsync(JsonSerializer.Deserialize(body, WhatIfJson.Default.ProposedChange)!, job.Since, null, default);
         await File.WriteAllBytesAsync(job.Result, JsonSerializer.SerializeToUtf8Bytes(result, WhatIfJson.Default.WhatIfResult));
         EndStep();
@@ -113,7 +113,7 @@ internal sealed record WhatIfJob(string Folder, int Nodes, DateTimeOffset Since,
 
     internal string Result => Path.Combine(Folder, "result.json");
 
-    internal RequestQuery Query => new(Since, [.. Namespaces], IsByWorkload: true, RequestBudget.MaxRequests);
+    internal RequestQuery Query => new(Since, [.. Namespaces], RequestBudget.MaxRequests);
 
     public string AnswerOf(int node) => Path.Combine(Folder, $"answer-{node}.json");
 

@@ -40,9 +40,9 @@
 {{- if $spec }}{{ toYaml $spec }}{{ end }}
 {{- end }}
 
-{{/* The API server refuses rollingUpdate beside another type. With --reuse-values, an earlier release's values may have no strategy. */}}
+{{/* The API server refuses rollingUpdate beside another type. */}}
 {{- define "fabric.updateStrategy" -}}
-{{- toYaml (or (not .) (eq (get (default dict .) "type") "OnDelete") | ternary (dict "type" "OnDelete") .) }}
+{{- toYaml (eq .type "OnDelete" | ternary (dict "type" "OnDelete") .) }}
 {{- end }}
 
 {{/* Host and port of the agent's probes. */}}
@@ -89,11 +89,6 @@ variables:
   # The API server takes it from the pod to which the token is bound.
   - name: node
     expression: request.userInfo.?extra[?'authentication.kubernetes.io/node-name'].orValue([''])[0]
-{{- end }}
-
-{{/* Not empty if agents must prove their node. With --reuse-values, an earlier release's values lack the key. */}}
-{{- define "fabric.history.verifiesNodes" -}}
-{{- if ne (toString .Values.history.verifyNodes) "false" }}true{{ end }}
 {{- end }}
 
 {{/* The history server's resources. The default memory limit covers its own bounds and those of each question, and is never below the request. */}}

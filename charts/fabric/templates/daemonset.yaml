@@ -170,7 +170,7 @@ spec:
             sources:
               # Optional, because the pod network must not wait for it.
               - secret: {name: fabric-history-agent, optional: true}
-              {{- if include "fabric.history.verifiesNodes" . }}
+              {{- if .Values.history.verifyNodes }}
               # It tells the history server which node uploads, and outlasts an outage of the API server.
               - serviceAccountToken: {path: token, audience: fabric-history, expirationSeconds: 86400}
               {{- end }}

@@ -1,6 +1,4 @@
-{{- /* helm upgrade --reuse-values from an earlier release has no flowControl. */}}
-{{- $values := .Values.flowControl | default dict }}
-{{- $enabled := dig "enabled" "auto" $values }}
+{{- $enabled := .Values.flowControl.enabled }}
 {{- if eq (toString $enabled) "auto" }}
   {{- $enabled = semverCompare ">=1.29.0-0" .Capabilities.KubeVersion.Version }}
 {{- end }}
@@ -13,7 +11,7 @@ metadata:
 spec:
   type: Limited
   limited:
-    nominalConcurrencyShares: {{ dig "leaseShares" 10 $values }}
+    nominalConcurrencyShares: {{ .Values.flowControl.leaseShares }}
     lendablePercent: 0
     limitResponse:
       type: Queue

@@ -10,7 +10,7 @@ rules:
     resources: [questions/proxy]
     verbs: [create]
 ---
-# For the whole cluster and the web UI, with a ClusterRoleBinding. Only what-if and policy test need create, and they change nothing.
+# For the whole cluster and the web UI, with a ClusterRoleBinding. Only what-if needs create, and it changes nothing.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -26,7 +26,7 @@ kind: ClusterRole
 metadata:
   name: fabric-history
 rules:
-{{- if include "fabric.history.verifiesNodes" . }}
+{{- if .Values.history.verifyNodes }}
   # Which node a request comes from.
   - apiGroups: [authentication.k8s.io]
     resources: [tokenreviews]
@@ -75,7 +75,7 @@ metadata:
   name: fabric-history
   namespace: fabric-system
 rules:
-{{- if include "fabric.history.verifiesNodes" . }}
+{{- if .Values.history.verifyNodes }}
   # Whether a node's agent is too old to have a token, and before Kubernetes 1.30 the node of a token's pod.
   - apiGroups: [""]
     resources: [pods]
@@ -116,7 +116,7 @@ metadata:
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: fabric-history}
 subjects:
   - {kind: ServiceAccount, name: fabric-history, namespace: fabric-system}
-{{- if include "fabric.history.verifiesNodes" . }}
+{{- if .Values.history.verifyNodes }}
 ---
 # kubectl fabric enters the node through which a user asks. Only then may its agent read other nodes' history.
 apiVersion: v1

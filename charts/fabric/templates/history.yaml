@@ -12,8 +12,7 @@
 {{- if and .s3.secretName .s3.roleArn }}
   {{- fail "history.s3.secretName and history.s3.roleArn are both set: choose one source of credentials" }}
 {{- end }}
-{{- $verifiesNodes := include "fabric.history.verifiesNodes" $ }}
-{{- $usesApi := or .questions.enabled .createCertificates $verifiesNodes | empty | not }}
+{{- $usesApi := or .questions.enabled .createCertificates .verifyNodes | empty | not }}
 {{- $assumesRole := and .s3.url .s3.roleArn }}
 apiVersion: apps/v1
 kind: Deployment
@@ -57,7 +56,7 @@ spec:
             - --size={{ .size }}
             {{- if $usesApi }}
             - --kubernetes=in-cluster
-            - --verify-nodes={{ empty $verifiesNodes | ternary "off" "on" }}
+            - --verify-nodes={{ ternary "on" "off" .verifyNodes }}
             - --create-certificates={{ empty .createCertificates | ternary "off" "on" }}
             - --questions={{ empty .questions.enabled | ternary "off" "on" }}
             {{- end }}

@@ -15,8 +15,6 @@ public interface IEntity<TState>
     /// <summary>The first part of the persistence id, for example <c>port</c>.</summary>
     string Kind { get; }
 
-    StreamKind StreamKind { get; }
-
     /// <summary>The manifest of a stored state, for example <c>port-state/1</c>.</summary>
     string StateManifest { get; }
 
@@ -53,16 +51,6 @@ public interface IRecordEntity<TState> : IEntity<TState>
 {
     /// <summary>Creates the event that ends a gap: a period whose events could not be persisted. It carries the full current state in their place.</summary>
     IEvent CreateGapEvent(TState state, DateTimeOffset from, DateTimeOffset to, string reason);
-}
-
-/// <summary>Whether a stream's effects wait until its events are persisted (docs/reference/actors.md).</summary>
-public enum StreamKind
-{
-    /// <summary>Write-ahead: an effect runs only after its event is persisted.</summary>
-    Decision,
-
-    /// <summary>Written after the fact. No effect waits for it: when it can't be written, work goes on and the gap is recorded.</summary>
-    Record,
 }
 
 public static class EntityStates

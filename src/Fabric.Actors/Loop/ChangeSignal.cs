@@ -14,7 +14,7 @@ public sealed class ChangeSignal
 {
     private readonly Lock _gate = new();
     private List<TaskCompletionSource> _waiters = [];
-    private long _count;
+    private long _count, _consumed;
 
     public long Count
     {
@@ -65,6 +65,22 @@ public sealed class ChangeSignal
             ? time.CreateTimer(_ => Raise(), null, TimeSpan.FromMilliseconds(Math.Max(1, Math.Ceiling(due.TotalMilliseconds))), Timeout.InfiniteTimeSpan)
             : null;
         await WaitAsync(seen, cancellationToken);
+    }
+
+    /// <summary>For a signal with a single waiter: completes once there was a change since this method last returned.</summary>
+    public async Task NextAsync(CancellationToken cancellationToken)
+    {
+        if (Count == _consumed)
+            await WaitAsync(_consumed, cancellationToken);
+        _consumed = Count;
+    }
+
+    /// <summary>As the other overload, but completes after <paramref name="timeout"/> at the latest.</summary>
+    public async Task NextAsync(TimeSpan timeout, TimeProvider time, CancellationToken cancellationToken)
+    {
+        if (Count == _consumed)
+            await WaitAsync(_consumed, timeout, time, cancellationToken);
+        _consumed = Count;
     }
 
     /// <summary>Calls <paramref name="changed"/> now and after each change, until cancelled. Changes in quick succession may count as one.</summary>

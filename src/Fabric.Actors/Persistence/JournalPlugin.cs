@@ -157,7 +157,7 @@ public sealed class JournalPlugin : ActorBase
                 Causation = item.Request.Causation ?? origin?.Cause,
                 ObjectRef = item.Request.ObjectRef ?? origin?.Object,
                 Crc32C = 0,
-                Payload = host.Catalog.Encode(item.Event, item.Level, reading.Hlc),
+                Payload = host.Catalog.Encode(item.Event, item.Level),
                 Event = item.Event,
             }.WithChecksum());
             if (item.Event is ISyncedEvent)

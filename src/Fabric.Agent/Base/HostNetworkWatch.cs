@@ -15,11 +15,11 @@ public sealed class HostNetworkWatch(IKernel kernel, TimeProvider time, ILogger<
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         var loop = SynchronizationContext.Current!;
-        var changed = new AsyncSignal();
+        var changed = new ChangeSignal();
         _ = WatchAsync();
         while (true)
         {
-            await changed.WaitAsync(cancellationToken);
+            await changed.NextAsync(cancellationToken);
             // Handle a burst of changes once.
             await Task.Delay(DebounceDelay, time, cancellationToken);
             Changed?.Invoke();
@@ -29,7 +29,7 @@ public sealed class HostNetworkWatch(IKernel kernel, TimeProvider time, ILogger<
         {
             try
             {
-                await kernel.WatchAsync(() => loop.Post(static signal => ((AsyncSignal)signal!).Set(), changed), cancellationToken);
+                await kernel.WatchAsync(() => loop.Post(static signal => ((ChangeSignal)signal!).Raise(), changed), cancellationToken);
             }
             catch (KernelException e)
             {

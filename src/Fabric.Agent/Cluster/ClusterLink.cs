@@ -199,16 +199,6 @@ public sealed class ClusterLink(
             ReadKubernetesClusterAsync = token => kubernetes?.ReadClusterUidAsync(token) ?? Task.FromResult<string?>(null),
         };
 
-    /// <summary>Enables the newest event format for a feature that needs it, if the cluster was never upgraded and so has no release to roll back to.</summary>
-    /// <remarks>The journal's level rises shortly after a success. The caller repeats the call until then.</remarks>
-    public async Task FinalizeIfNewAsync(CancellationToken cancellationToken)
-    {
-        if (node.Options.FinalizeAfter is null || Upgrade() is not { IsNewCluster: true } || _participant?.Entities is not { } entities)
-            return;
-        var finalize = new Membership.Command.FinalizeUpgrade(node.Options.NodeName, node.Streams.Catalog.Level, Membership.NewClusterReason);
-        await entities.Membership.AskAsync(finalize, cancellationToken);
-    }
-
     /// <summary>The progress of the cluster's upgrade. Without the store, the journal provides the last known finalized format level.</summary>
     private UpgradeStatus Upgrade()
     {
@@ -217,10 +207,7 @@ public sealed class ClusterLink(
         if (final >= newest)
             return new UpgradeStatus(final, IsFinal: true, [], finalizeAfter, null);
         ImmutableArray<string> lagging = [.. members?.UpgradeBlockers(newest) ?? []];
-        return new UpgradeStatus(final, IsFinal: false, lagging, finalizeAfter, lagging.IsEmpty ? members?.CommonLevel?.Since + finalizeAfter : null)
-        {
-            IsNewCluster = members is { IsNew: true } && members.CommonLevel?.Level == newest,
-        };
+        return new UpgradeStatus(final, IsFinal: false, lagging, finalizeAfter, lagging.IsEmpty ? members?.CommonLevel?.Since + finalizeAfter : null);
     }
 
     /// <summary>Faults that don't prevent pods from being attached, one sentence each.</summary>
@@ -294,8 +281,4 @@ public sealed record ClusterStatus(
 /// <param name="Lagging">The nodes that block finalization, each with the reason.</param>
 /// <param name="FinalAfter">How long all nodes must have run the release before automatic finalization; null if only an operator finalizes.</param>
 /// <param name="FinalAt">The time of automatic finalization, if no node lags.</param>
-public sealed record UpgradeStatus(int Format, bool IsFinal, ImmutableArray<string> Lagging, TimeSpan? FinalAfter, DateTimeOffset? FinalAt)
-{
-    /// <summary>Whether no member has ever run a release with an earlier format.</summary>
-    public bool IsNewCluster { get; init; }
-}
+public sealed record UpgradeStatus(int Format, bool IsFinal, ImmutableArray<string> Lagging, TimeSpan? FinalAfter, DateTimeOffset? FinalAt);

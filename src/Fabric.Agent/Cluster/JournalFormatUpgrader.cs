@@ -10,7 +10,7 @@ public sealed class JournalFormatUpgrader(INodeJournal journal, WorkQueues queue
 {
     private readonly WorkQueue _queue = queues.Create(new WorkQueueOptions("journal-format")
     {
-        Problem = "the cluster's upgrade is finalized, but this node's journal can't switch to the new format yet", MaxBackoff = TimeSpan.FromSeconds(8),
+        Problem = "this node's journal can't switch to the cluster's format yet", MaxBackoff = TimeSpan.FromSeconds(8),
     }, log);
 
     private int _finalizedLevel;
@@ -34,7 +34,7 @@ public sealed class JournalFormatUpgrader(INodeJournal journal, WorkQueues queue
         try
         {
             await journal.RaiseLevelAsync(level, cancellationToken);
-            log.LogInformation("the cluster's upgrade is finalized: this node's journal now has format {Format}, which earlier releases can't read", level);
+            log.LogInformation("this node's journal now has format {Format}, like the cluster", level);
             return WorkResult.Done;
         }
         catch (JournalException e)

@@ -23,9 +23,6 @@ public sealed class LocalBlocks(NodeProjection projection, IEntityHost host, Tim
     private readonly HashSet<PersistenceId> _shrinking = [];
     private readonly Dictionary<(PersistenceId Pool, Cidr Block), (long Timestamp, DateTimeOffset? LastRelease)> _idleSince = [];
 
-    /// <summary>Whether pools may get more blocks. That needs a finalized upgrade, because earlier releases can't read such a pool.</summary>
-    public bool CanGrow => projection.Journal.Level >= PoolBlock.MinFormatLevel;
-
     public AddressPool.State StateOf(PersistenceId pool) => projection.State.Pools.GetValueOrDefault(pool) ?? s_empty;
 
     /// <summary>Reserves capacity for one address until <see cref="EndReservations"/>, if the pool has any.</summary>

@@ -15,7 +15,7 @@ namespace Fabric.Agent.Cluster;
 public sealed class NetworkMeshes(NodeParameters node, IEntityHost host, NodeProjection projection, NetworksFollower networks, FollowContext context)
 {
     private readonly Dictionary<PersistenceId, (MeshFollower Follower, CancellationTokenSource Stop, Task Run)> _running = [];
-    private readonly AsyncSignal _wake = new();
+    private readonly ChangeSignal _wake = new();
     private Exception? _failure;
     private object? _lastNetworks;
 
@@ -34,13 +34,13 @@ public sealed class NetworkMeshes(NodeParameters node, IEntityHost host, NodePro
     {
         _lastNetworks = projection.State.Networks;
         projection.Changed += OnStateChanged;
-        networks.Changed += _wake.Set;
+        networks.Changed += _wake.Raise;
         try
         {
             while (true)
             {
                 await SyncFollowersAsync(cancellationToken);
-                await _wake.WaitAsync(cancellationToken);
+                await _wake.NextAsync(cancellationToken);
                 if (_failure is { } failure)
                     ExceptionDispatchInfo.Throw(failure);
             }
@@ -48,7 +48,7 @@ public sealed class NetworkMeshes(NodeParameters node, IEntityHost host, NodePro
         finally
         {
             projection.Changed -= OnStateChanged;
-            networks.Changed -= _wake.Set;
+            networks.Changed -= _wake.Raise;
             foreach (var id in _running.Keys.ToList())
                 await StopFollowerAsync(id);
         }
@@ -60,7 +60,7 @@ public sealed class NetworkMeshes(NodeParameters node, IEntityHost host, NodePro
         if (ReferenceEquals(_lastNetworks, projection.State.Networks))
             return;
         _lastNetworks = projection.State.Networks;
-        _wake.Set();
+        _wake.Raise();
     }
 
     private Dictionary<PersistenceId, FollowedNetwork> DesiredMeshes() => projection.State.Networks.Values
@@ -110,7 +110,7 @@ public sealed class NetworkMeshes(NodeParameters node, IEntityHost host, NodePro
         catch (Exception e)
         {
             _failure ??= e;
-            _wake.Set();
+            _wake.Raise();
         }
     }
 }

@@ -116,7 +116,7 @@ public sealed class NetworkReconciler(
                 }
                 handle.Claimed = handle.Claimed.Add(address);
             }
-            foreach (var isV6 in blocks.CanGrow ? handle.Joined.Blocks.Select(b => b.IsV6).Except(addresses.Select(a => a.IsV6)) : [])
+            foreach (var isV6 in handle.Joined.Blocks.Select(b => b.IsV6).Except(addresses.Select(a => a.IsV6)))
             {
                 var pool = AddressPool.Id(network.Value, isV6);
                 if (await blocks.ReserveAsync(pool, attachment, () => AllocateAsync(network, isV6, correlation, pod, cancellationToken)) is { } full)
@@ -287,7 +287,7 @@ public sealed class NetworkReconciler(
             foreach (var lost in blocks.StateOf(pool).ExtraBlocks.Select(block => block.Cidr).Except(family))
                 yield return (pool, new AddressPool.Command.RemoveBlock(lost, "the cluster no longer assigns it to this node", IsLost: true));
             yield return (pool, new AddressPool.Command.Open(family.First(), subnet));
-            foreach (var block in blocks.CanGrow ? family.Skip(1) : [])
+            foreach (var block in family.Skip(1))
                 yield return (pool, new AddressPool.Command.AddBlock(new PoolBlock(block, subnet)));
         }
     }

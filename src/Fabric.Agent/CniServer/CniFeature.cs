@@ -1,7 +1,6 @@
 using Fabric.Agent.Base;
 using Fabric.Agent.CniSpec;
 using Fabric.Agent.Options;
-using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
@@ -23,8 +22,7 @@ internal static class CniFeature
     /// <summary>Registers the handling of the DELs that the CNI binary has stored for this socket.</summary>
     public static IServiceCollection AddDeferredDels(this IServiceCollection services, string socket, Func<CorrelationId> newCorrelation) => services
         .AddPart(s => new DeferredDels(DeferredDel.DirectoryOf(socket), s.GetRequiredService<CniService>().HandleAsync,
-            s.GetRequiredService<IKernel>().ListHostLinksAsync, newCorrelation, s.GetServices<ConfigurationReader>(), s.GetRequiredService<Func<NodeState>>(),
-            s.GetRequiredService<TimeProvider>(), s.GetLogger<DeferredDels>()))
+            newCorrelation, s.GetServices<ConfigurationReader>(), s.GetRequiredService<TimeProvider>(), s.GetLogger<DeferredDels>()))
         .AddSingleton<HasDeferredDel>(s => s.GetRequiredService<DeferredDels>().IsPending);
 
     private static CniSettings SettingsOf(NodeParameters node, NodeState state)

@@ -1,8 +1,6 @@
-using System.Collections.Immutable;
 using Fabric.Agent.Base;
 using Fabric.Agent.CniSpec;
 using Fabric.Datapath.Drivers;
-using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Messages.Cni;
 using Microsoft.Extensions.Logging;
@@ -15,8 +13,8 @@ namespace Fabric.Agent.CniServer;
 /// its DEL has returned, and the file is complete by then. So no lock is needed. Lives on the event loop.
 /// </remarks>
 internal sealed class DeferredDels(
-    string directory, CniHandler handle, Func<CancellationToken, Task<ImmutableArray<HostLink>>> listLinks, Func<CorrelationId> newCorrelation,
-    IEnumerable<ConfigurationReader> readers, Func<NodeState> state, TimeProvider time, ILogger<DeferredDels> log) : IAgentPart
+    string directory, CniHandler handle, Func<CorrelationId> newCorrelation, IEnumerable<ConfigurationReader> readers,
+    TimeProvider time, ILogger<DeferredDels> log) : IAgentPart
 {
     /// <summary>How often the directory is read without an ADD, and failed DELs are repeated.</summary>
     internal static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(10);
@@ -131,11 +129,6 @@ internal sealed class DeferredDels(
     {
         try
         {
-            if (await IsAttachedAgainAsync(request, cancellationToken))
-            {
-                log.LogInformation("the deferred DEL of {Attachment} is discarded, because a later ADD has attached it again", request.Attachment);
-                return null;
-            }
             var (code, message) = CniErrorReader.Read(await handle(request, null, null, cancellationToken));
             if (code != 0)
                 return message;
@@ -148,11 +141,6 @@ internal sealed class DeferredDels(
             return e.Message;
         }
     }
-
-    /// <summary>An earlier release ignores stored DELs, and may have served an ADD since. The link must exist too, because the clock can go back.</summary>
-    private async Task<bool> IsAttachedAgainAsync(CniRequest request, CancellationToken cancellationToken) =>
-        state().Ports.GetValueOrDefault(request.Attachment!.Value)?.Ready?.LinkMadeAt > request.DeferredAt
-        && (await listLinks(cancellationToken)).Any(link => link.Attachment == request.Attachment);
 
     /// <summary>A file that can't be deleted stays known, so that its DEL is not carried out again.</summary>
     private async Task DeleteAsync(string path)

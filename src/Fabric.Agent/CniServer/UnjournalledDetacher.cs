@@ -24,7 +24,7 @@ public sealed class UnjournalledDetacher(
     private static readonly TimeSpan CatchUpInterval = TimeSpan.FromSeconds(2);
 
     private readonly SortedDictionary<AttachmentId, CorrelationId> _pending = [];
-    private readonly AsyncSignal _isWritable = new();
+    private readonly ChangeSignal _isWritable = new();
 
     /// <summary>Whether the journal is currently known to be unwritable.</summary>
     public bool IsJournalUnwritable => journal.Fault is not null;
@@ -68,10 +68,10 @@ public sealed class UnjournalledDetacher(
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         // Catch up at once: until then the journal says that the removed ports exist.
-        journal.Recovered += _isWritable.Set;
+        journal.Recovered += _isWritable.Raise;
         while (true)
         {
-            await _isWritable.WaitAsync(CatchUpInterval, time, cancellationToken);
+            await _isWritable.NextAsync(CatchUpInterval, time, cancellationToken);
             await CatchUpAsync();
         }
     }

@@ -76,20 +76,12 @@ public static class CniErrors
     public static CniError PoolExhausted(NetworkName network, string cause, CorrelationId correlation) => Create(
         CniErrorCode.PoolExhausted,
         $"network {network} has no free address left on this node, {cause}; "
-            + "delete pods, or create a PodIPPool with overflow: true. "
-            + "In a virtual network, a node gets further address blocks only once the upgrade is final (fabric upgrade finalize)",
+            + "delete pods, or create a PodIPPool with overflow: true",
         correlation);
 
     /// <summary>101: the bridge has no working port for the pod.</summary>
     public static CniError PortFailed(string port, string cause, CorrelationId correlation) =>
         Create(CniErrorCode.PortFailed, $"port {port} could not be created: {cause}", correlation);
-
-    /// <summary>103: binary and agent speak different versions of the wire frame.</summary>
-    public static CniError ProtocolMismatch(int binary, int agent, CorrelationId correlation) => Create(
-        CniErrorCode.ProtocolMismatch,
-        Text($"fabric-cni speaks protocol version {binary} and the fabric agent version {agent}: ")
-            + "install the binary that came with the running agent",
-        correlation);
 
     /// <summary>104: the pod already has an interface of that name.</summary>
     public static CniError InterfaceExists(InterfaceName name, string sandbox, CorrelationId correlation) => Create(

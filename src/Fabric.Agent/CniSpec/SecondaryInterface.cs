@@ -47,7 +47,4 @@ public sealed record RequestedRoute(Cidr Destination, IpAddress? Gateway);
 public sealed record RequestedInterfaces(
     SecondaryInterface? Primary, ImmutableArray<RequestedRoute> PrimaryRoutes, ImmutableArray<SecondaryInterface> Secondaries)
 {
-    public static RequestedInterfaces None { get; } = new(null, [], []);
-
-    public bool IsEmpty => Primary is null && PrimaryRoutes.IsEmpty && Secondaries.IsEmpty;
 }

@@ -42,7 +42,7 @@ public static class NodeResults
                 ? new RemotingInfo($"{remoting.Address}", remoting.IsUp, remoting.MemberSlot, remoting.Members.Length, remoting.Unreachable)
                 : null,
             status.Cluster?.Upgrade is { } upgrade
-                ? new UpgradeInfo(upgrade.Format, upgrade.IsFinal, upgrade.Lagging, upgrade.FinalAfter?.TotalSeconds, upgrade.FinalAt, upgrade.IsNewCluster)
+                ? new UpgradeInfo(upgrade.Format, upgrade.IsFinal, upgrade.Lagging, upgrade.FinalAfter?.TotalSeconds, upgrade.FinalAt)
                 : null);
     }
 

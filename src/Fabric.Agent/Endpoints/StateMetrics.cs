@@ -45,7 +45,7 @@ public sealed class StateMetrics : IMetricSource
 
     private static IEnumerable<(string, double)> GrowthOfPools(AgentStatus status)
     {
-        var canAllocate = status.Cluster is { Reachable: true, Upgrade.Format: >= PoolBlock.MinFormatLevel };
+        var canAllocate = status.Cluster is { Reachable: true };
         return
             from network in status.Cluster?.Networks ?? []
             where status.State.Networks.ContainsKey(network.Name)

@@ -59,8 +59,7 @@ internal sealed class ControlPathChecks(CheckRun run)
         if (probes.Count == 0)
             return [];
         await using var session = new ProbeSession(run.Kubectl, from.Pod, run.ProbeToken);
-        // The test pod echoes IsConnectOnly. An earlier release's image does not know such probes and leaves it false, so its result means nothing.
         return probes.Zip(await session.SendAsync(probes.Select(sent => sent.Probe), run.Interrupted), (sent, result) =>
-            (result.IsConnectOnly ? sent.ToResult(result.Error) : CheckResult.Skip(sent.Check, "this check needs a newer image")) with { Node = from.Node });
+            sent.ToResult(result.Error) with { Node = from.Node });
     }
 }

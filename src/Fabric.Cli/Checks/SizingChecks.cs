@@ -41,7 +41,7 @@ internal sealed class SizingChecks(ImmutableArray<ClusterNode> allNodes)
     }
 
     public IEnumerable<CheckResult> CheckNeighborTables(NodeReport report) =>
-        from table in report.NeighborTables ?? []
+        from table in report.NeighborTables
         let nodes = allNodes.Count(node => node.Addresses.Any(table.Subnet.Contains))
         where nodes + ReservedNeighbors > table.Limit
         let needed = BitOperations.RoundUpToPowerOf2((uint)(nodes + ReservedNeighbors))

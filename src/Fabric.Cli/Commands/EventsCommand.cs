@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.CommandLine;
-using System.Text.RegularExpressions;
 using Fabric.CommandLine;
 using Fabric.CommandLine.Commands;
 using Fabric.CommandLine.Output;
@@ -11,7 +10,7 @@ using Fabric.Messages;
 namespace Fabric.Cli;
 
 /// <summary><c>fabric events</c>: selects events by names and conditions.</summary>
-internal sealed partial class EventsCommand(CommonOptions common)
+internal sealed class EventsCommand(CommonOptions common)
 {
     public const string Name = "events";
 
@@ -21,8 +20,6 @@ internal sealed partial class EventsCommand(CommonOptions common)
     {
         Arity = ArgumentArity.ZeroOrOne,
     };
-
-    private readonly NameOption _pod = new("--pod", "Show only the events of", NameKinds.Pods | NameKinds.Address);
     private readonly NamespaceOptions _namespaces = new(common, NamespaceUse.Filter);
     private readonly Option<string?> _container = new("--container")
     {
@@ -49,7 +46,7 @@ internal sealed partial class EventsCommand(CommonOptions common)
     private readonly Option<string?> _until = new("--until") { Description = "Show events up to this time", HelpName = "WHEN" };
     private readonly Option<int> _limit = new("--limit")
     {
-        Description = $"Show this many of the newest events, 1 to {EventQuery.MaxLimit}. -n with a number means the same",
+        Description = $"Show this many of the newest events, 1 to {EventQuery.MaxLimit}",
         HelpName = "N",
         DefaultValueFactory = _ => DefaultLimit,
     };
@@ -58,31 +55,12 @@ internal sealed partial class EventsCommand(CommonOptions common)
 
     public static Command Create(CommonOptions common) => new EventsCommand(common).Create();
 
-    /// <summary>Rewrites <c>-n 20</c> as <c>--limit 20</c>. With any other value, <c>-n</c> is the namespace, as in all commands.</summary>
-    public static string[] ExpandShortLimit(string[] args)
-    {
-        var expanded = new List<string>();
-        foreach (var (index, argument) in args.Index())
-        {
-            var match = ShortLimit().Match(argument);
-            var (flags, number) = (match.Groups["flags"].Value, match.Groups["number"].Value);
-            var isLimit = match.Success && (number.Length > 0 || args.ElementAtOrDefault(index + 1) is [_, ..] next && next.All(char.IsAsciiDigit));
-            if (isLimit && flags.Length > 0)
-                expanded.Add($"-{flags}");
-            expanded.Add(!isLimit ? argument : number.Length > 0 ? $"--limit={number}" : "--limit");
-        }
-        return [.. expanded];
-    }
-
-    [GeneratedRegex(@"\A-(?<flags>[fv]*)n([=:]?(?<number>[0-9]+))?\z", RegexOptions.ExplicitCapture)]
-    private static partial Regex ShortLimit();
-
     private Command Create()
     {
         var command = new Command(Name,
             "Shows this node's events: time, milliseconds since the request's previous event, entity, event.")
         {
-            _subject, _pod, _container, _node, _entity, _correlation, _kind, _since, _until, _limit, _follow, _history.Journals,
+            _subject, _container, _node, _entity, _correlation, _kind, _since, _until, _limit, _follow, _history.Journals,
         };
         _namespaces.AddTo(command);
         command.SetAction(RunAsync);
@@ -92,9 +70,7 @@ internal sealed partial class EventsCommand(CommonOptions common)
     private async Task<int> RunAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
         var (now, scope) = (DateTimeOffset.UtcNow, _namespaces.Read(parsed));
-        if (parsed.GetValue(_subject) is not null && parsed.GetValue(_pod) is not null)
-            throw new CommandException(ExitCode.Usage, "NAME and --pod mean the same: give one of them");
-        var (query, selection) = (ParseQuery(parsed, now), scope.ReadSelection(parsed, _subject) ?? scope.ReadSelection(parsed, _pod));
+        var (query, selection) = (ParseQuery(parsed, now), scope.ReadSelection(parsed, _subject));
         if (selection?.Name is { Kind: EndpointKind.Node } node)
         {
             query = query.Node is null ? query with { Node = CommonOptions.ParseNode(node.Name) }

@@ -40,8 +40,6 @@ internal static class FabricCommand
         {
             if (TeamScope.FromEnvironment() is { } team)
                 return await TeamCommand.RunAsync(args, team);
-            if (CommandNameOf(Kubectl.FromArgs(args).Others) == EventsCommand.Name)
-                args = EventsCommand.ExpandShortLimit(args);
             if (Kubectl.FromArgs(args) is (var kubectl, var fabricArgs) && UsesKubectl(fabricArgs))
                 return await InvokeAsync(fabricArgs, serveUi, kubectl);
             return KubectlPlugin.IsInvokedAsPlugin() ? await KubectlPlugin.RunAsync(args, serveUi) : await InvokeAsync(args, serveUi);

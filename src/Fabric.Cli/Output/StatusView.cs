@@ -33,11 +33,10 @@ internal static class StatusView
         Line("flows", $"{s.FlowsProgrammed}, in sync with event #{s.ReconciledOrdering} of #{s.Journal.LastOrdering}");
         Line("journal", DescribeJournal(s));
         Line("actors", $"{s.EntitiesInMemory} alive, {s.ActorRestarts} restarts, deepest mailbox {s.MailboxDepth}");
-        // Agents of earlier versions do not send this.
-        foreach (var stopped in s.StoppedActors.IsDefault ? [] : s.StoppedActors)
+        foreach (var stopped in s.StoppedActors)
             Line("stopped", stopped);
         Line("cluster", Humanize.StoreStatus(s.Cluster, s.At));
-        if (s.Upgrade is { IsNewCluster: false } u)
+        if (s.Upgrade is { IsFinal: false } u)
             Line("upgrade", DescribeUpgrade(u, s.At));
         Line("agents", s.Remoting is not { } r ? "this agent runs with --remoting-address off"
             : !r.IsMember ? $"not a member, {r.Address}"
@@ -46,9 +45,6 @@ internal static class StatusView
 
     private static string DescribeUpgrade(UpgradeInfo u, DateTimeOffset at)
     {
-        if (u.IsFinal)
-            return "final: agents of earlier releases can no longer join";
-
         var text = "not final: agents can roll back to the previous release until fabric upgrade finalize";
         if (u.FinalAt is { } final)
             text += $", or for {Humanize.Duration(final > at ? final - at : TimeSpan.Zero)}";

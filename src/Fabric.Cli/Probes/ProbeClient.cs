@@ -33,7 +33,7 @@ internal sealed class ProbeClient(string token, TimeSpan timeout)
             && Stopwatch.GetElapsedTime(began) < timeout)
             await Task.Delay(s_retryDelay, cancellationToken);
         return error is not null && probe.Kind == ProbeKind.UdpWhole
-            ? new ProbeResult(error, await FindPathMtuAsync(probe, cancellationToken)) : new ProbeResult(error, IsConnectOnly: probe.IsConnectOnly);
+            ? new ProbeResult(error, await FindPathMtuAsync(probe, cancellationToken)) : new ProbeResult(error);
     }
 
     /// <returns>Null if not even a small packet gets a reply.</returns>

@@ -41,17 +41,13 @@ internal enum ProbeKind
 internal sealed record Probe(
     ProbeKind Kind, IpAddress Address, int Port, int PacketBytes = 0, string? Name = null, bool FollowsPathMtu = false, bool IsConnectOnly = false)
 {
-    /// <summary>
-    /// A probe that only completes a TCP handshake. It has no separate <see cref="ProbeKind"/>, because an earlier release's <c>fabric probe</c> would
-    /// exit on an unknown kind. The address is only a placeholder: the probe connects to <paramref name="host"/>.
-    /// </summary>
+    /// <summary>A probe that only completes a TCP handshake with <paramref name="host"/>. Its address is a placeholder.</summary>
     public static Probe Connect(string host, int port) => new(ProbeKind.Tcp, IpAddress.Parse("127.0.0.1"), port, Name: host, IsConnectOnly: true);
 }
 
 /// <param name="Error">Why there was no reply; null if there was one.</param>
 /// <param name="LargestBytes">The largest unfragmented packet that got a reply, if the requested size got none.</param>
-/// <param name="IsConnectOnly">Echoes the probe's flag. Earlier releases leave it false.</param>
-internal sealed record ProbeResult(string? Error, int? LargestBytes = null, bool IsConnectOnly = false);
+internal sealed record ProbeResult(string? Error, int? LargestBytes = null);
 
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase)]
 [JsonSerializable(typeof(ProbeRequest))]

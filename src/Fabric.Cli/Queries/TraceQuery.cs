@@ -8,11 +8,7 @@ namespace Fabric.Cli;
 internal static class TraceQuery
 {
     /// <param name="journals">Must already be replayed to the requested time (<see cref="JournalSet.LoadStateAtAsync"/>).</param>
-    public static async Task<TraceResult> RunAsync(JournalSet journals, PacketQuery query, PacketEvaluator evaluator, CancellationToken cancellationToken) =>
-        (await FollowAsync(journals, query, evaluator, cancellationToken)).Result;
-
     /// <returns>Also the nodes that a packet was sent to, but whose journals are not among these.</returns>
-    /// <inheritdoc cref="RunAsync"/>
     public static async Task<(TraceResult Result, NodeName[] Unvisited)> FollowAsync(
         JournalSet journals, PacketQuery query, PacketEvaluator evaluator, CancellationToken cancellationToken)
     {

@@ -108,7 +108,7 @@ internal sealed class NodeCollector(string journal, string adminSocket, string o
             "", "# routes", .. s_families.SelectMany(family => netlink.ListRoutes(family, table: null)).Select(r =>
                 $"{r.Kind.ToString().ToLowerInvariant()} {r.Destination}{Part("via", r.Gateway)}{Device(r.LinkIndex)} table {r.Table}"
                 + $"{Part("src", r.Source)}{Part("metric", r.Metric)}{Part("mtu", r.MtuBytes)}"),
-            "", "# routing rules that match a mark", .. netlink.ListRules().Select(r => $"{r.Priority}: {r.Family} fwmark 0x{r.Mark:x} lookup {r.Table}"),
+            "", "# routing rules", .. netlink.ListRules().Select(rule => $"{rule.Family} {rule}"),
             "", "# neighbors", .. s_families.SelectMany(family => netlink.ListNeighbours(family)).Select(n =>
                 $"{n.Address}{Device(n.LinkIndex)}{Part("lladdr", n.Mac?.GetAddressBytes().Length == 6 ? MacAddress.From(n.Mac) : null)} {n.State}"),
         ];

@@ -81,7 +81,7 @@ public sealed class ClusterEntities : IAsyncDisposable
         if (_features.TryGetValue(stream.Entity.Kind, out var existing))
             return (ClusterEntity<TState>)existing;
         var entity = new ClusterEntity<TState>(_host, stream.Id(_cluster), _refreshFirst, stream.Entity.Initial);
-        Register(stream.Entity, _ => Math.Max(stream.MinEventLevel, Membership.State.EventLevel), _ => entity);
+        Register(stream.Entity, _ => Membership.State.EventLevel, _ => entity);
         _features.Add(stream.Entity.Kind, entity);
         if (stream.IsShared)
             _shared.Add(entity);

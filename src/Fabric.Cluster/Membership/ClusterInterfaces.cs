@@ -17,11 +17,7 @@ public sealed class ClusterInterfaces
         _subnets = [.. _byNode.Values.SelectMany(all => all).SelectMany(i => i.Subnets)];
         _prefixes = [.. _subnets.Select(s => (s.IsV6, s.PrefixLength)).Distinct().Order()];
         _owners = _byNode.Keys.SelectMany(n => AddressesOf(n).Select(a => (Node: n, Address: a))).ToLookup(o => o.Address, o => o.Node);
-        HasLegacyAgent = leases.Any(l => l is { Lease: { Interfaces: null, State: NodeLeaseState.Up }, Liveness: not LeaseLiveness.Expired });
     }
-
-    /// <summary>Whether a running agent is of a release that publishes no interfaces.</summary>
-    public bool HasLegacyAgent { get; }
 
     public IEnumerable<Cidr> Subnets => _subnets.Order();
 
@@ -32,7 +28,7 @@ public sealed class ClusterInterfaces
     /// <returns>Null if the node has not published them.</returns>
     public ImmutableArray<NodeInterface>? InterfacesOf(NodeName node) => _byNode.TryGetValue(node, out var interfaces) ? interfaces : null;
 
-    public bool IsSameAs(ClusterInterfaces other) => HasLegacyAgent == other.HasLegacyAgent && _byNode.Count == other._byNode.Count
+    public bool IsSameAs(ClusterInterfaces other) => _byNode.Count == other._byNode.Count
         && _byNode.All(node => other.InterfacesOf(node.Key)?.SequenceEqual(node.Value) == true);
 
     public IEnumerable<IpAddress> AddressesOf(NodeName node) => (InterfacesOf(node) ?? []).SelectMany(i => i.Addresses).Distinct();

@@ -20,6 +20,21 @@ internal static class ClusterUpgrade
             : Decision.AcceptAndReply(new Reply.Done(), new MembershipEvent.UpgradeFinalized(upgrade.By, upgrade.Level, upgrade.Reason, at));
     }
 
+    /// <summary>Raises the format without the usual delay, where no release is left to roll back to.</summary>
+    /// <returns>Null if the format stays.</returns>
+    public static MembershipEvent.UpgradeFinalized? FinalizeAtOnce(State state, ImmutableArray<LeaseObservation> leases, DateTimeOffset at)
+    {
+        if (leases.IsEmpty)
+            return null;
+        var isNew = state.Members.IsEmpty && state.Former.IsEmpty;
+        var readByAll = leases.Min(observation => observation.Lease.EventLevel);
+        var level = isNew ? readByAll : Math.Min(readByAll, FormatLevel.OldestWritten);
+        var reason = isNew ? "the cluster is new" : "this release writes no earlier format";
+        return level > state.EventLevel && level >= FormatLevel.OldestWritten
+            ? new MembershipEvent.UpgradeFinalized(state.Singleton?.Node ?? leases[0].Lease.Node, level, reason, at)
+            : null;
+    }
+
     /// <summary>Rejects an agent that can't read the cluster's event format, even if its lease is live. Its node keeps its allocations.</summary>
     public static void RejectOutdatedAgent(Member? member, NodeLeaseRecord lease, ImmutableArray<IEvent>.Builder events, DateTimeOffset at)
     {
@@ -39,11 +54,7 @@ internal static class ClusterUpgrade
         if (before.CommonLevel is { } common && (oldLevel == newLevel || (oldLevel != common.Level && !(newLevel < common.Level))))
             return after;
         var level = after.Members.Values.Select(m => m.EventLevel).DefaultIfEmpty().Min();
-        return level == before.CommonLevel?.Level ? after : after with
-        {
-            CommonLevel = level == 0 ? null : new CommonFormatLevel(level, at),
-            IsNew = before.Members.IsEmpty && before.Former.IsEmpty,
-        };
+        return level == before.CommonLevel?.Level ? after : after with { CommonLevel = level == 0 ? null : new CommonFormatLevel(level, at) };
     }
 
     /// <summary>What is wrong with an agent of an earlier release, and what to do.</summary>

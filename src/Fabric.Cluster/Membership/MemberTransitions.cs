@@ -11,6 +11,12 @@ internal static class MemberTransitions
     public static Decision Observe(Membership entity, State state, ImmutableArray<LeaseObservation> leases, DateTimeOffset at)
     {
         var events = ImmutableArray.CreateBuilder<IEvent>();
+        if (ClusterUpgrade.FinalizeAtOnce(state, leases, at) is { } finalized)
+        {
+            events.Add(finalized);
+            state = entity.Evolve(state, finalized);
+        }
+
         var observed = new SortedDictionary<NodeName, LeaseObservation>();
         foreach (var observation in leases)
             observed[observation.Lease.Node] = observation;

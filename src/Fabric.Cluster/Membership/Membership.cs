@@ -16,9 +16,6 @@ namespace Fabric.Cluster;
 /// </remarks>
 public sealed class Membership : IReplicatedEntity<Membership.State>
 {
-    /// <summary>Why an upgrade was finalized without the usual delay.</summary>
-    public const string NewClusterReason = "the cluster is new, and uses a feature that needs this format";
-
     public const string PersistenceKind = "membership";
 
     /// <summary>
@@ -109,10 +106,6 @@ public sealed class Membership : IReplicatedEntity<Membership.State>
         [JsonPropertyName("readByAll")]
         public CommonFormatLevel? CommonLevel { get; init; }
 
-        /// <summary>Whether <see cref="CommonLevel"/> is still the level of the cluster's first member, so that no upgrade has changed it.</summary>
-        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
-        public bool IsNew { get; init; }
-
         /// <summary>The members that block finalizing an upgrade to this level, each with the reason.</summary>
         public IEnumerable<string> UpgradeBlockers(int level) => Members.Values
             .Where(m => m.EventLevel < level || m.State is not (MemberState.Up or MemberState.Leaving))
@@ -120,8 +113,6 @@ public sealed class Membership : IReplicatedEntity<Membership.State>
     }
 
     public string Kind => PersistenceKind;
-
-    public StreamKind StreamKind => StreamKind.Decision;
 
     public string StateManifest => "membership-state/1";
 

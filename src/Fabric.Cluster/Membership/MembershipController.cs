@@ -38,14 +38,12 @@ internal sealed class MembershipController(LeaderTerm term, SingletonLeaseRecord
         if (_commonLevel?.Level != common)
             _commonLevel = (common, term.Time.GetTimestamp());
         var (wallElapsed, termElapsed) = (term.Time.GetUtcNow() - common.Since, term.Time.GetElapsedTime(_commonLevel.Value.Since));
-        // A newly installed cluster has no earlier release to roll back to.
-        var skipsWait = members.IsNew && term.NeedsNewestFormat;
-        if (!skipsWait && after - (wallElapsed > termElapsed ? wallElapsed : termElapsed) is var left && left > TimeSpan.Zero)
+        if (after - (wallElapsed > termElapsed ? wallElapsed : termElapsed) is var left && left > TimeSpan.Zero)
             return left;
         // An unreachable member may come back with the previous release.
         if (members.UpgradeBlockers(common.Level).Any())
             return null;
-        var reason = skipsWait ? Membership.NewClusterReason : $"all nodes have run its release for {after.TotalHours:0.##} h";
+        var reason = $"all nodes have run its release for {after.TotalHours:0.##} h";
         var finalize = new Membership.Command.FinalizeUpgrade(self.Node, common.Level, reason);
         return term.RetryIfFailed(await term.Entities.Membership.AskAsync(finalize, cancellationToken));
     }

@@ -351,11 +351,6 @@ public abstract record LeaseRenewalResult
 public sealed class NodeLeaseException(string code, string message) : Exception(message)
 {
     public string Code { get; } = code;
-
-    public string Operation => "acquire node lease";
-
-    /// <summary>An operator must rename a machine, or give it its own state directory.</summary>
-    public bool IsTransient => false;
 }
 
 /// <summary>This node's identity, before it has joined.</summary>

@@ -63,8 +63,6 @@ public sealed partial class VtepMesh : IReplicatedEntity<VtepMesh.State>
 
     public string Kind => PersistenceKind;
 
-    public StreamKind StreamKind => StreamKind.Decision;
-
     public string StateManifest => "mesh-state/1";
 
     public JsonTypeInfo<State> StateJson => ClusterJson.Default.VtepMeshState;

@@ -193,8 +193,6 @@ public sealed class VirtualNetworks : IReplicatedEntity<VirtualNetworks.State>
 
     public string Kind => PersistenceKind;
 
-    public StreamKind StreamKind => StreamKind.Decision;
-
     public string StateManifest => "virtual-networks-state/1";
 
     public JsonTypeInfo<State> StateJson => ClusterJson.Default.VirtualNetworksState;

@@ -113,8 +113,6 @@ public sealed class PodCidr : IReplicatedEntity<PodCidr.State>
 
     public string Kind => PersistenceKind;
 
-    public StreamKind StreamKind => StreamKind.Decision;
-
     public string StateManifest => "pod-cidr-state/1";
 
     public JsonTypeInfo<State> StateJson => ClusterJson.Default.PodCidrState;

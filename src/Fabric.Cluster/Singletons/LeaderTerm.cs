@@ -43,12 +43,6 @@ public sealed class LeaderTerm
     /// <summary>The values of each of the nodes' <see cref="NodeLeaseRecord.Counters"/>, by its name.</summary>
     public ILookup<string, (NodeName Node, int Value)> Counters { get; internal set; } = Array.Empty<(NodeName, int)>().ToLookup(_ => "");
 
-    /// <summary>
-    /// Set in each round by a controller that needs the newest event format. A newly installed cluster then enables that format without the usual delay,
-    /// because it has no earlier release to roll back to.
-    /// </summary>
-    public bool NeedsNewestFormat { get; set; }
-
     /// <summary>Why the store rejected this round's events. It blocks all controllers, so it is kept apart from the other errors.</summary>
     internal string? StoreFault { get; private set; }
 
@@ -119,6 +113,5 @@ public sealed class LeaderTerm
     {
         _faults.Clear();
         StoreFault = null;
-        NeedsNewestFormat = false;
     }
 }

@@ -22,8 +22,6 @@ internal static class AppendChecks
 
     public static void Check(Snapshot snapshot) => AppendRules.Check(snapshot);
 
-    public static EventEnvelope ToStored(EventEnvelope e) => AppendRules.AsStored(e, ordering: 0) with { Event = null };
-
     public static EventEnvelope EnsureIntact(EventEnvelope e) => e.IsIntact
         ? e
         : throw new JournalException($"read {e.Stream}", $"event {e.SequenceNr} is damaged", isTransient: false);

@@ -61,7 +61,6 @@ public sealed class NamespaceOptions
     public static NamespaceOptions? Of(Command command) => command.Options.OfType<Context>().SingleOrDefault()?.Owner;
 
     /// <summary>Whether the meaning of a command line depends on kubectl's current namespace.</summary>
-    /// <remarks>The plugin passes it only then, because an agent of an earlier release rejects the option.</remarks>
     public static bool NeedsContext(ParseResult parsed)
     {
         var command = parsed.CommandResult.Command;

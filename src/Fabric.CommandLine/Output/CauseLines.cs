@@ -9,14 +9,13 @@ public static class CauseLines
 {
     public static void Write(CauseChain chain, DateTimeOffset now, TextOutput output, string indent = "  ")
     {
-        foreach (var link in chain.Links)
-        {
-            output.Write($"{indent}{Format(link, now)}\n");
-            indent += "  ";
-        }
-        if (chain.Missing is { } missing)
-            output.Write($"{indent}{Humanize.ShortIds(missing)}\n");
+        foreach (var line in Of(chain, now))
+            output.Write($"{indent}{line}\n");
     }
+
+    public static IEnumerable<string> Of(CauseChain chain, DateTimeOffset now) =>
+        chain.Links.Select(link => Format(link, now)).Concat(chain.Missing is { } missing ? [Humanize.ShortIds(missing)] : [])
+            .Select((line, depth) => $"{new string(' ', 2 * depth)}{line}");
 
     public static string Format(CauseLink link, DateTimeOffset now)
     {

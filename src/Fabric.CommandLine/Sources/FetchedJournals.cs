@@ -85,15 +85,7 @@ public static class FetchedJournals
         var bundle = Path.Combine(folder, $"{node}{JournalBundle.Extension}");
         try
         {
-            try
-            {
-                await agent.DownloadAsync(path + queryString, bundle, cancellationToken);
-            }
-            catch (CommandException e) when (e.ExitCode == ExitCode.Usage && queryString.Length > 0)
-            {
-                // An agent of an earlier release can only send the whole journal.
-                await agent.DownloadAsync(path, bundle, cancellationToken);
-            }
+            await agent.DownloadAsync(path + queryString, bundle, cancellationToken);
             return await JournalBundle.UnpackAsync(bundle, Path.Combine(folder, node.Value), cancellationToken);
         }
         finally

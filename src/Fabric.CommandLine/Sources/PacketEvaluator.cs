@@ -21,9 +21,6 @@ public sealed class PacketEvaluator : IAsyncDisposable
 
     public string Name { get; }
 
-    /// <summary>Whether an Open vSwitch evaluates the flows.</summary>
-    public bool UsesOvs => _tracer is not RecordedTracer;
-
     /// <summary>Uses the local Open vSwitch for the local node, and evaluates other nodes' flows in this process.</summary>
     /// <exception cref="CommandException">Open vSwitch is not running.</exception>
     public static PacketEvaluator ForLiveSwitch(NodeName local, string runDir)

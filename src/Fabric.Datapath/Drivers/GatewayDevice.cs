@@ -17,9 +17,6 @@ namespace Fabric.Datapath.Drivers;
 public sealed class GatewayDevice(RouteNetlink host, Sysctl sysctl, HostConnections connections, bool isUserspace, Action<SysctlChange>? beforeSysctlChange)
     : IDisposable
 {
-    /// <summary>RTPROT_KERNEL (linux/rtnetlink.h).</summary>
-    private const byte KernelProtocol = 2;
-
     private readonly GatewaySysctls _sysctls = new(host, sysctl, beforeSysctlChange);
     private readonly OwnedTable _table = new("inet fabric");
     private readonly OwnedTables _featureTables = new();
@@ -45,7 +42,6 @@ public sealed class GatewayDevice(RouteNetlink host, Sysctl sysctl, HostConnecti
             host.ChangeLink(link.Index, new LinkChange { MtuBytes = request.MtuBytes, Mac = request.Mac.ToPhysical() });
             changes.Add($"{request.Interface}: MTU {request.MtuBytes}, MAC {request.Mac}");
         }
-        RestoreConnectedRoutes(link, changes);
         AddressFamily[] families = [.. request.PodCidrs.Select(c => c.Network.NetFamily).Distinct()];
         var actual = families.SelectMany(f => host.ListRoutes(f)).ToArray();
         var clusterCidrs = request.Features.Any(f => f.RoutesPods) ? [] : request.ClusterCidrs;
@@ -134,30 +130,12 @@ public sealed class GatewayDevice(RouteNetlink host, Sysctl sysctl, HostConnecti
         return desired;
     }
 
-    /// <summary>Fabric's routes through the gateway device, found by their next hop, because earlier releases added them without a metric.</summary>
+    /// <summary>Fabric's routes through the gateway device, found by their next hop.</summary>
     private Route[] ListManagedRoutes(AddressFamily family, Link link) =>
         [.. host.ListRoutes(family, linkIndex: link.Index)
             .Where(r => GatewayLayout.NextHop(family == AddressFamily.InterNetworkV6).ToIPAddress().Equals(r.Gateway))];
 
     private static bool IsSame(Route a, Route b) => a.Destination.Equals(b.Destination) && Equals(a.Source, b.Source) && a.Metric == b.Metric;
-
-    /// <summary>
-    /// Restores connected routes that an earlier release overwrote with its own route to the same destination. Each is reconstructed from the address
-    /// on the other device.
-    /// </summary>
-    private void RestoreConnectedRoutes(Link link, ImmutableArray<string>.Builder changes)
-    {
-        foreach (var route in host.ListRoutes(AddressFamily.InterNetwork, linkIndex: link.Index).Where(r => r is { Metric: null, Gateway: not null }))
-        {
-            var address = host.ListAddresses().FirstOrDefault(a => a.LinkIndex != link.Index && !a.Flags.HasFlag(AddressFlags.NoPrefixRoute)
-                && a.PrefixLength == route.Destination.PrefixLength && route.Destination.Contains(a.Address) && host.FindLink(a.LinkIndex) is { IsUp: true });
-            if (address is null)
-                continue;
-            var restored = new Route { Destination = route.Destination, LinkIndex = address.LinkIndex, Source = address.Address, Protocol = KernelProtocol };
-            host.ReplaceRoute(restored);
-            changes.Add($"route {Format(restored)} restored");
-        }
-    }
 
     private string Format(Route route) => route.Format(route.LinkIndex == 0 ? null : host.FindLink(route.LinkIndex));
 

@@ -19,7 +19,7 @@ internal sealed class RouteConflictScan(RouteNetlink host, GatewayRequest reques
     private static readonly IPAddress s_outsideV4 = IPAddress.Parse("203.0.113.251"), s_outsideV6 = IPAddress.Parse("2001:db8:fab::fb");
 
     private readonly IReadOnlyList<IOtherPlugin> _plugins = InstalledFeatures.Of<IOtherPlugin>();
-    private readonly IReadOnlyList<RoutingRule> _rules = host.ListAllRules();
+    private readonly IReadOnlyList<RoutingRule> _rules = host.ListRules();
     private readonly Route[] _routes =
     [
         .. request.PodCidrs.Select(cidr => cidr.Network.NetFamily).Distinct().SelectMany(family => host.ListRoutes(family, table: null))

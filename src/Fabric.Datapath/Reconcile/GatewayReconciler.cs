@@ -26,7 +26,7 @@ public sealed class GatewayReconciler(IKernel kernel, NodeProjection projection,
 
     private const int MaxListedRoutes = 5;
 
-    private readonly AsyncSignal _wake = new();
+    private readonly ChangeSignal _wake = new();
 
     private readonly List<HostSetupFactory> _features = [.. features];
 
@@ -62,17 +62,14 @@ public sealed class GatewayReconciler(IKernel kernel, NodeProjection projection,
         }
     } = [];
 
-    /// <summary>Adds a host configuration that depends on more than the node's state. Its owner calls <see cref="Wake"/> after a change.</summary>
-    public void Add(HostSetupFactory feature) => _features.Add(feature);
-
     /// <summary>Called when the state has changed.</summary>
-    public void Wake() => _wake.Set();
+    public void Wake() => _wake.Raise();
 
     /// <summary>Forces a pass even if the state is unchanged, because the device itself may have changed.</summary>
     public void Invalidate()
     {
         _applied = null;
-        _wake.Set();
+        _wake.Raise();
     }
 
     /// <summary>Completes once the gateway and its rules match the current state.</summary>
@@ -81,7 +78,7 @@ public sealed class GatewayReconciler(IKernel kernel, NodeProjection projection,
     {
         var waiter = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         _waiting.Add(waiter);
-        _wake.Set();
+        _wake.Raise();
         await waiter.OrCancelledAsync(cancellationToken);
     }
 
@@ -117,9 +114,9 @@ public sealed class GatewayReconciler(IKernel kernel, NodeProjection projection,
             if (projection.State.Bridge.Configured is { } bridge && reconciler.IsInSync && !await ReconcileAsync(bridge, cancellationToken))
                 pause = RetryDelay;
             await using var timer = time.CreateTimer(static self => ((GatewayReconciler)self!).Invalidate(), this, pause, Timeout.InfiniteTimeSpan);
-            await _wake.WaitAsync(cancellationToken);
+            await _wake.NextAsync(cancellationToken);
             while (RemainingPause() is { } remaining)
-                await _wake.WaitAsync(remaining, time, cancellationToken);
+                await _wake.NextAsync(remaining, time, cancellationToken);
         }
     }
 

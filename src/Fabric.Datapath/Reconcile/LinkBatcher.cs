@@ -4,7 +4,8 @@ namespace Fabric.Datapath.Reconcile;
 /// <remarks>
 /// ovs-vswitchd reads all links and routes again whenever a link changes. While links appear one by one, it does nothing else. Lives on the event loop.
 /// </remarks>
-internal sealed class LinkBatcher(TimeProvider time)
+/// <param name="isPodUnderWay">Whether a pod has been requested, and is about to ask for its link.</param>
+internal sealed class LinkBatcher(TimeProvider time, Func<bool> isPodUnderWay)
 {
     /// <summary>Slightly longer than the CNI binary's startup time, which is the gap between the requests of a burst.</summary>
     private static readonly TimeSpan DebounceDelay = TimeSpan.FromMilliseconds(4);
@@ -31,6 +32,6 @@ internal sealed class LinkBatcher(TimeProvider time)
             seen = _joined;
             await Task.Delay(DebounceDelay, time);
         }
-        while (seen != _joined && time.GetElapsedTime(began) < MaxWait);
+        while ((seen != _joined || isPodUnderWay()) && time.GetElapsedTime(began) < MaxWait);
     }
 }

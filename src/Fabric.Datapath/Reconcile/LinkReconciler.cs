@@ -18,13 +18,13 @@ public sealed class LinkReconciler(IKernel kernel, NodeProjection projection, IE
 
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
-    private readonly AsyncSignal _wake = new();
+    private readonly ChangeSignal _wake = new();
 
     /// <summary>Attachments whose links the agent itself is changing. They briefly differ from the journal, and must not be repaired.</summary>
     public ISet<AttachmentId> UpdatesInProgress { get; } = new HashSet<AttachmentId>();
 
     /// <summary>Called when something in the node's network has changed.</summary>
-    public void Wake() => _wake.Set();
+    public void Wake() => _wake.Raise();
 
     /// <summary>The desired configuration of an attachment's host end.</summary>
     /// <param name="mac">Null if it is not known.</param>
@@ -44,7 +44,7 @@ public sealed class LinkReconciler(IKernel kernel, NodeProjection projection, IE
                 log.LogWarning("the pods' veth pairs can't be checked or repaired; retrying: {Reason}", failure);
                 pause = RetryDelay;
             }
-            await _wake.WaitAsync(pause, time, cancellationToken);
+            await _wake.NextAsync(pause, time, cancellationToken);
         }
     }
 

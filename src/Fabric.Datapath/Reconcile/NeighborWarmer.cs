@@ -20,7 +20,7 @@ public sealed class NeighborWarmer(SolicitNeighbors solicit, Func<NodeState> sta
     /// <summary>Open vSwitch forgets an unused neighbor after 15 minutes.</summary>
     private static readonly TimeSpan Interval = TimeSpan.FromMinutes(4);
 
-    private readonly AsyncSignal _wake = new();
+    private readonly ChangeSignal _wake = new();
     private HashSet<IpAddress> _resolved = [];
     private (object Tunnels, object NetworkTunnels, object? Bridge) _lastInputs;
 
@@ -29,14 +29,14 @@ public sealed class NeighborWarmer(SolicitNeighbors solicit, Func<NodeState> sta
     {
         if (!ReferenceEquals(_lastInputs.Tunnels, state().Tunnels) || !ReferenceEquals(_lastInputs.NetworkTunnels, state().NetworkTunnels)
             || !ReferenceEquals(_lastInputs.Bridge, state().Bridge.Configured))
-            _wake.Set();
+            _wake.Raise();
     }
 
     /// <summary>Resolves all peers again.</summary>
     public void Invalidate()
     {
         _resolved = [];
-        _wake.Set();
+        _wake.Raise();
     }
 
     public async Task RunAsync(CancellationToken cancellationToken)
@@ -47,7 +47,7 @@ public sealed class NeighborWarmer(SolicitNeighbors solicit, Func<NodeState> sta
             while (Interval - time.GetElapsedTime(began) is var remaining && remaining > TimeSpan.Zero)
             {
                 await WarmAsync(state(), cancellationToken);
-                await _wake.WaitAsync(remaining + TimeSpan.FromMilliseconds(1), time, cancellationToken);
+                await _wake.NextAsync(remaining + TimeSpan.FromMilliseconds(1), time, cancellationToken);
             }
             _resolved = [];
         }

@@ -20,10 +20,10 @@ public sealed class NodeAddressReconciler(Func<ImmutableArray<IpAddress>> readAd
 
     private static readonly TimeSpan WriteTimeout = TimeSpan.FromSeconds(10);
 
-    private readonly AsyncSignal _wake = new();
+    private readonly ChangeSignal _wake = new();
 
     /// <summary>Called when addresses may have changed.</summary>
-    public void Wake() => _wake.Set();
+    public void Wake() => _wake.Raise();
 
     public async Task RunAsync(CancellationToken cancellationToken)
     {
@@ -34,7 +34,7 @@ public sealed class NodeAddressReconciler(Func<ImmutableArray<IpAddress>> readAd
             while (true)
             {
                 await ReconcileAsync(cancellationToken);
-                await _wake.WaitAsync(ResyncInterval, time, cancellationToken);
+                await _wake.NextAsync(ResyncInterval, time, cancellationToken);
             }
         }
         finally

@@ -1,4 +1,5 @@
 using Fabric.Datapath.Drivers;
+using Fabric.Entities;
 using Fabric.Messages;
 
 namespace Fabric.Datapath.Reconcile;
@@ -8,10 +9,10 @@ namespace Fabric.Datapath.Reconcile;
 /// A DEL may overtake an ADD. Without ordering: (1) ADD asks the kernel for the veth, (2) DEL finds neither port nor veth, (3) the veth appears, and
 /// is leaked. Lives on the event loop.
 /// </remarks>
-public sealed class PodLinkQueue(IKernel kernel, TimeProvider time)
+public sealed class PodLinkQueue(IKernel kernel, NodeProjection projection, TimeProvider time)
 {
     private readonly Dictionary<AttachmentId, Task<PodLinkResult>> _attaching = [];
-    private readonly LinkBatcher _batches = new(time);
+    private readonly LinkBatcher _batches = new(time, () => projection.State.Ports.Values.Any(port => port.Stage == PortStage.Requested));
 
     /// <param name="isInBurst">Whether other pods are being attached. A single pod does not wait for a batch.</param>
     public async Task<PodLinkResult> AttachAsync(PodLinkRequest link, Sandbox sandbox, bool isInBurst, CancellationToken cancellationToken)

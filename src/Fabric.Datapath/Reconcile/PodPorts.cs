@@ -15,7 +15,7 @@ internal sealed class PodPorts(ISwitch ovs, Func<NodeState> desired, Action<IRea
     /// <summary>The longest that a transaction waits for the links of other pods that are being attached.</summary>
     private static readonly TimeSpan MaxWaitForLinks = TimeSpan.FromMilliseconds(100);
 
-    private readonly AsyncSignal _linksChanged = new();
+    private readonly ChangeSignal _linksChanged = new();
     private readonly HashSet<InterfaceName> _links = [];
     private readonly Dictionary<InterfaceName, string> _refused = [];
 
@@ -30,7 +30,7 @@ internal sealed class PodPorts(ISwitch ovs, Func<NodeState> desired, Action<IRea
     public void OnLinkAdded(InterfaceName name)
     {
         _links.Add(name);
-        _linksChanged.Set();
+        _linksChanged.Raise();
         _refused.Remove(name);
         _misnumbered.Remove(name);
     }
@@ -122,7 +122,7 @@ internal sealed class PodPorts(ISwitch ovs, Func<NodeState> desired, Action<IRea
         while (!_timedOut.IsSupersetOf(PendingLinks()))
         {
             if (MaxWaitForLinks - time.GetElapsedTime(began) is { Ticks: > 0 } remaining)
-                await _linksChanged.WaitAsync(remaining, time, cancellationToken);
+                await _linksChanged.NextAsync(remaining, time, cancellationToken);
             else
                 _timedOut = [.. PendingLinks()];
         }

@@ -22,9 +22,6 @@ public sealed record Destination
     /// <summary>The packets to follow instead, one for each endpoint; null if the target is not translated.</summary>
     public IEnumerable<PacketQuery>? Endpoints { get; init; }
 
-    /// <summary>The feature's journal that the translation comes from; null if there is none.</summary>
-    public FeatureJournal? Journal { get; init; }
-
     public T? Find<T>()
         where T : class => Findings.OfType<T>().FirstOrDefault();
 }

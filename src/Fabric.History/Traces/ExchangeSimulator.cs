@@ -205,9 +205,6 @@ public sealed record Exchange(string? NotSentReason, PacketPath? Packet, PacketP
     /// <summary>The exchanges with the destination's endpoints, up to the first one that does not answer.</summary>
     public ImmutableArray<Exchange> EndpointExchanges { get; init; } = [];
 
-    /// <summary>False if source or target is on none of the nodes.</summary>
-    public bool HasSourceAndTarget => NotSentReason is null || !Destination.Findings.IsEmpty;
-
     /// <summary>The outcome in one sentence.</summary>
     public override string ToString() => this switch
     {

@@ -64,10 +64,6 @@ internal sealed class NodeTimeline : IAsyncDisposable
         }
     }
 
-    /// <summary>The periods that retention has dropped from these feature journals. Their oldest retained state is used for those periods.</summary>
-    public IEnumerable<HistoryGap> GapsOf(IReadOnlySet<FeatureJournal?> journals) =>
-        _cursors.Where(cursor => journals.Contains(cursor.Journal)).Select(cursor => cursor.Gap).OfType<HistoryGap>();
-
     public async Task ApplyAsync(CancellationToken cancellationToken)
     {
         var cursor = Earliest!;
@@ -92,12 +88,8 @@ internal sealed class NodeTimeline : IAsyncDisposable
             return;
         var cursor = new Cursor(featureHistory) { Journal = journal, End = through };
         _cursors.Add(cursor);
-        if (await journal.StateAtAsync(featureHistory, from, cancellationToken) is not { } first)
-        {
-            first = await journal.EarliestStateAsync(featureHistory, cancellationToken);
-            cursor.Gap = new HistoryGap(from, await featureHistory.FirstStateTimeAsync(cancellationToken),
-                $"the journal of {journal.Title} of {Node.Name} no longer has events from that time");
-        }
+        // If retention has dropped that time, the oldest state stands for it.
+        var first = await journal.StateAtAsync(featureHistory, from, cancellationToken) ?? await journal.EarliestStateAsync(featureHistory, cancellationToken);
         Node = Node.With(Node.State.With(cursor.State = first.State), Node.Flows);
         await cursor.StartAsync(first.Ordering, featureHistory.Extent.LastOrdering, cancellationToken);
     }
@@ -135,8 +127,6 @@ internal sealed class NodeTimeline : IAsyncDisposable
         public DateTimeOffset? End { get; init; }
 
         public IStateSlice? State { get; set; }
-
-        public HistoryGap? Gap { get; set; }
 
         public RecordedEvent? Next { get; private set; }
 

@@ -8,21 +8,18 @@ public sealed record ReplayedOutcome(Exchange Exchange, VerdictFlip? Flip)
 }
 
 /// <summary>Keeps each change of a packet's outcome, even if only the reason for its verdict changes.</summary>
-internal sealed class OutcomeTracker(PacketQuery packet, Exchange first) : IPacketTracker
+internal sealed class OutcomeTracker(PacketQuery packet, Exchange first)
 {
     public PacketQuery Packet => packet;
 
     public Exchange Last { get; private set; } = first;
-
-    public bool IsWaitingForFlows => false;
-
-    public bool TracksTransientFaults => false;
 
     /// <summary>Oldest first.</summary>
     public List<ReplayedOutcome> Outcomes { get; } = [new ReplayedOutcome(first, null)];
 
     public bool EndsInFailure => !Outcomes[^1].Exchange.IsAnswered;
 
+    /// <param name="candidate">The traces before and after an event. They may have the same outcome.</param>
     public void Observe(VerdictFlip candidate)
     {
         if (candidate.After.ToString() != Last.ToString())

@@ -8,7 +8,7 @@ public static class Remedies
 {
     public static string? Suggest(VerdictFlip flip, CauseChain cause) => flip switch
     {
-        { IsRecovery: true, WasTransient: false } => null,
+        { After.IsAnswered: true } => null,
         { Event.Event: FlowEvent.DriftFound { Repaired: true } } => "nothing is left to undo: the agent has repaired it; find out who changed the bridge",
         { Event.Event: FlowEvent.DriftFound drift } => drift.FoundCount > 0
             ? $"delete the foreign flow: {CommandFor(flip)}; or run the agent with --drift repair"

@@ -10,10 +10,6 @@ using Microsoft.Extensions.Caching.Memory;
 namespace Fabric.HistoryServer;
 
 /// <summary>Lets an agent upload only its own node's history. It proves its node with a token that is bound to its pod. Thread-safe.</summary>
-/// <remarks>
-/// Agents of earlier versions have no token. An upload without one is accepted for a node whose agent's pod mounts none, so each node is protected
-/// as soon as it is upgraded.
-/// </remarks>
 internal sealed class NodeAuthorizer(IKubernetesApi api, TimeProvider time) : IDisposable
 {
     /// <summary>A token for this audience is of no use at the API server.</summary>
@@ -26,7 +22,7 @@ internal sealed class NodeAuthorizer(IKubernetesApi api, TimeProvider time) : ID
     /// <summary>Long enough that 5,000 nodes stay far below the API client's rate limit.</summary>
     private static readonly TimeSpan s_tokenRecheck = TimeSpan.FromMinutes(30);
 
-    private static readonly TimeSpan s_tokenlessRecheck = TimeSpan.FromMinutes(5), s_refusalRecheck = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan s_outageRecheck = TimeSpan.FromMinutes(5), s_refusalRecheck = TimeSpan.FromSeconds(30);
 
     /// <summary>An approval outlasts an outage of the API server by this long, because that is when history is needed.</summary>
     private static readonly TimeSpan s_maxAge = TimeSpan.FromDays(1);
@@ -40,23 +36,26 @@ internal sealed class NodeAuthorizer(IKubernetesApi api, TimeProvider time) : ID
     /// <exception cref="ArchiveException">The upload is refused, or can't be checked at present.</exception>
     public async Task AuthorizeAsync(NodeName node, string? token, CancellationToken cancellationToken)
     {
-        if (token?.Length > MaxTokenLength)
+        if (token is null)
+        {
+            throw new ArchiveException(HttpStatusCode.Forbidden,
+                $"an upload for {node} needs the token of its agent's pod. For agents outside the DaemonSet, set history.verifyNodes=false");
+        }
+
+        if (token.Length > MaxTokenLength)
             throw new ArchiveException(HttpStatusCode.Forbidden, $"the token has more than {MaxTokenLength} characters");
-        var (key, now) = ((node, Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(token ?? "")))), time.GetUtcNow());
+        var (key, now) = ((node, Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(token)))), time.GetUtcNow());
         var verdict = _verdicts.Get<Verdict>(key);
         if (verdict is null || now >= verdict.RecheckAt)
         {
             try
             {
                 var refusal = await ReviewAsync(node, token, cancellationToken);
-                verdict = new Verdict(refusal, now, now + (refusal is not null ? s_refusalRecheck : token is null ? s_tokenlessRecheck : s_tokenRecheck));
-                // Without this, the node's history would stay open to others for minutes after its upgrade.
-                if (refusal is null && token is not null)
-                    _verdicts.Remove((node, Convert.ToHexString(SHA256.HashData([]))));
+                verdict = new Verdict(refusal, now, now + (refusal is not null ? s_refusalRecheck : s_tokenRecheck));
             }
             catch (ArchiveException) when (verdict is { Refusal: null } && now - verdict.CheckedAt < s_maxAge)
             {
-                verdict = verdict with { RecheckAt = now + s_tokenlessRecheck };
+                verdict = verdict with { RecheckAt = now + s_outageRecheck };
             }
             _verdicts.Set(key, verdict, new MemoryCacheEntryOptions
             {
@@ -75,18 +74,14 @@ internal sealed class NodeAuthorizer(IKubernetesApi api, TimeProvider time) : ID
     }
 
     /// <returns>Why the upload is refused; null if it is allowed.</returns>
-    private async Task<string?> ReviewAsync(NodeName node, string? token, CancellationToken cancellationToken)
+    private async Task<string?> ReviewAsync(NodeName node, string token, CancellationToken cancellationToken)
     {
         using var lease = await _reviews.AcquireAsync(1, cancellationToken);
         if (!lease.IsAcquired)
             throw new ArchiveException(HttpStatusCode.ServiceUnavailable, "it is still checking other agents' tokens");
         try
         {
-            if (token is not null)
-                return await ReviewTokenAsync(node, token, cancellationToken);
-            return await AgentPodObject.ListAsync(api, node, cancellationToken) is [_, ..] pods && !pods.Any(pod => pod.HasToken)
-                ? null
-                : $"an upload for {node} needs the token of its agent's pod. For agents outside the DaemonSet, set history.verifyNodes=false";
+            return await ReviewTokenAsync(node, token, cancellationToken);
         }
         catch (KubernetesException e)
         {

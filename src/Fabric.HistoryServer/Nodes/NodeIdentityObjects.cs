@@ -20,14 +20,10 @@ internal sealed record TokenReviewStatus(bool Authenticated = false, TokenUser? 
 
 internal sealed record TokenUser(string? Username = null, Dictionary<string, string[]>? Extra = null);
 
-/// <summary>The fields of an agent's Pod that show whether it has a token for the history server. None of them can be changed.</summary>
-internal sealed record AgentPodObject(ObjectMeta Metadata, AgentPodSpec? Spec = null) : IApiObject
+/// <summary>The metadata of an agent's Pod.</summary>
+internal sealed record AgentPodObject(ObjectMeta Metadata) : IApiObject
 {
     public static ResourceKind<AgentPodObject> Resource { get; } = new("", "v1", "Pod", "pods", IsNamespaced: true, NodeIdentityJson.Default.AgentPodObject);
-
-    [JsonIgnore]
-    public bool HasToken => (Spec?.Volumes ?? []).SelectMany(volume => volume.Projected?.Sources ?? [])
-        .Any(source => source.ServiceAccountToken?.Audience == NodeAuthorizer.Audience);
 
     /// <summary>The pods of a node that have the agents' service account.</summary>
     public static async Task<ImmutableArray<AgentPodObject>> ListAsync(IKubernetesReader api, NodeName node, CancellationToken cancellationToken)
@@ -37,16 +33,6 @@ internal sealed record AgentPodObject(ObjectMeta Metadata, AgentPodSpec? Spec = 
         return (await api.ListAsync(Resource, query, 0, null, "0", cancellationToken)).Items;
     }
 }
-
-internal sealed record AgentPodSpec(PodVolume[]? Volumes = null);
-
-internal sealed record PodVolume(ProjectedVolume? Projected = null);
-
-internal sealed record ProjectedVolume(VolumeProjection[]? Sources = null);
-
-internal sealed record VolumeProjection(TokenProjection? ServiceAccountToken = null);
-
-internal sealed record TokenProjection(string? Audience = null);
 
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
 [JsonSerializable(typeof(TokenReviewObject))]

@@ -51,7 +51,7 @@ internal sealed partial class AgentProxy(ArchiveTls tls, UserApiOptions options,
             return;
         }
 
-        // The connected agent evaluates what-if and policy test itself, and reads the archive for them.
+        // The connected agent evaluates what-if itself, and reads the archive for it.
         if (HttpMethods.IsPost(incoming.Method) && readers is not null)
             await readers.GrantAsync(await ChooseNodeAsync(cancellationToken), cancellationToken);
 

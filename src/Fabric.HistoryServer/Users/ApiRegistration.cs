@@ -107,7 +107,6 @@ internal sealed partial class ApiRegistration(IKubernetesApi api, ArchiveTls tls
         var caBundle = Convert.ToBase64String(await File.ReadAllBytesAsync(Path.Combine(tls.Folder, "ca.crt"), cancellationToken));
         var service = await ApiServiceObject.FindAsync(api, cancellationToken);
         var owner = await lease.RenewAsync(cancellationToken);
-        // Apply it once in any case, because an earlier version has set another owner.
         if (service is null ? time.GetUtcNow() >= _nextRegistrationAt : service.Spec?.CaBundle != caBundle || owner != _owner)
         {
             await RegisterAsync(caBundle, owner, cancellationToken);

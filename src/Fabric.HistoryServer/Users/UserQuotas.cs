@@ -7,7 +7,7 @@ namespace Fabric.HistoryServer;
 /// <summary>Rate and concurrency limits that keep one user or namespace from monopolizing the server or the agents. Thread-safe.</summary>
 internal sealed class UserQuotas(QueryLimits limits) : IDisposable
 {
-    /// <summary>Enough to pipe <c>policy suggest</c> into <c>policy test</c> while a live <c>observe</c> runs.</summary>
+    /// <summary>Enough to pipe <c>policy suggest</c> into <c>what-if</c> while a live <c>observe</c> runs.</summary>
     private const int MaxQueriesPerUser = 3;
 
     /// <summary>Limits for requests that are proxied to agents. One command sends 16 requests at a time, and a few to each of up to 5,000 nodes.</summary>

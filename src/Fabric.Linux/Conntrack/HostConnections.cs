@@ -24,17 +24,9 @@ public sealed class HostConnections : IDisposable
     /// <exception cref="SystemCallException">The kernel refuses the socket.</exception>
     public static HostConnections Open() => new(NetlinkSocket.Open(NetlinkSocket.NetfilterFamily));
 
-    /// <summary>Opens the table of another network namespace.</summary>
-    /// <inheritdoc cref="Open"/>
-    public static HostConnections OpenIn(NetworkNamespace target) => target.Run(Open);
-
-    /// <summary>Deletes the connections that an address initiated or answers, including those that reach it through DNAT.</summary>
+    /// <summary>Deletes the connections that each address initiated or answers in its zone, including those that reach it through DNAT.</summary>
     /// <returns>The number of deleted entries.</returns>
     /// <exception cref="NetlinkException">The kernel lacks nf_conntrack_netlink, or refused.</exception>
-    public int Forget(IPAddress address) => ForgetInZones([(0, address)]);
-
-    /// <summary>Deletes the connections of several addresses, each in its zone.</summary>
-    /// <inheritdoc cref="Forget"/>
     public int ForgetInZones(IReadOnlyCollection<(ushort Zone, IPAddress Address)> addresses)
     {
         ArgumentNullException.ThrowIfNull(addresses);
@@ -60,7 +52,7 @@ public sealed class HostConnections : IDisposable
     }
 
     /// <summary>Deletes the connections that are source-NATed to an address, so that the current rules apply to them.</summary>
-    /// <inheritdoc cref="Forget"/>
+    /// <inheritdoc cref="ForgetInZones"/>
     public int ForgetTranslatedTo(IPAddress address)
     {
         ArgumentNullException.ThrowIfNull(address);
@@ -70,7 +62,7 @@ public sealed class HostConnections : IDisposable
     /// <summary>Deletes the UDP entries for a port whose DNAT target is stale. A continuous sender would otherwise keep the old translation forever.</summary>
     /// <param name="port">The original destination port.</param>
     /// <param name="isStale">Receives the original destination and the source address of replies.</param>
-    /// <inheritdoc cref="Forget"/>
+    /// <inheritdoc cref="ForgetInZones"/>
     public int ForgetDatagrams(int port, Func<IPAddress, IPAddress, bool> isStale)
     {
         ArgumentNullException.ThrowIfNull(isStale);
@@ -79,7 +71,7 @@ public sealed class HostConnections : IDisposable
 
     /// <summary>Deletes the UDP entries with a stale DNAT target, for any port.</summary>
     /// <param name="isStale">Receives the original destination and the source address of replies.</param>
-    /// <inheritdoc cref="Forget"/>
+    /// <inheritdoc cref="ForgetInZones"/>
     public int ForgetDatagrams(Func<IPEndPoint, IPAddress, bool> isStale)
     {
         ArgumentNullException.ThrowIfNull(isStale);
@@ -90,7 +82,7 @@ public sealed class HostConnections : IDisposable
     }
 
     /// <summary>Deletes the matching connections of a family, in whatever zone.</summary>
-    /// <inheritdoc cref="Forget"/>
+    /// <inheritdoc cref="ForgetInZones"/>
     public int ForgetWhere(AddressFamily family, Func<ConntrackEntry, bool> matches)
     {
         ArgumentNullException.ThrowIfNull(matches);

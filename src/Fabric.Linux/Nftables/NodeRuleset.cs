@@ -56,22 +56,6 @@ public static class NodeRuleset
         return text.Append("}\n").ToString();
     }
 
-    /// <summary>Renders the change of the tunnel endpoints alone, for a table that exists.</summary>
-    /// <exception cref="ArgumentException">The table's name is invalid in nft syntax.</exception>
-    public static string RenderVteps(string tableName, IReadOnlyList<IPAddress> vteps)
-    {
-        ValidateName(tableName, nameof(tableName));
-        var text = new StringBuilder();
-        foreach (var (family, suffix) in Families)
-        {
-            text.Append(CultureInfo.InvariantCulture, $"flush set inet {tableName} vteps{suffix}\n");
-            if (Addresses(vteps, family) is { Length: > 0 } elements)
-                text.Append(CultureInfo.InvariantCulture,
-                    $"add element inet {tableName} vteps{suffix} {Open} {string.Join(", ", elements)} {Close}\n");
-        }
-        return text.ToString();
-    }
-
     /// <summary>The match of the overlay's packets.</summary>
     internal static string TunnelMatch(NodeRulesetSpec spec) => spec.OverlayUdpPort is { } port ? $"udp dport {port}" : "meta l4proto 47";
 

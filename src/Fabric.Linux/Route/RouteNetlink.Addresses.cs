@@ -7,11 +7,6 @@ namespace Fabric.Linux.Route;
 
 public sealed partial class RouteNetlink
 {
-    /// <summary>Adds an address; EEXIST when the link has it.</summary>
-    public void AddAddress(InterfaceAddress address) => Request(
-        AddressMessage.New, NetlinkBatch.Create | NetlinkBatch.Exclusive, DescribeAdd(address),
-        writer => AddressMessage.Write(writer, address));
-
     /// <summary>Adds an address, or updates flags and lifetime of the same one.</summary>
     public void ReplaceAddress(InterfaceAddress address) => Request(
         AddressMessage.New, NetlinkBatch.Create | NetlinkBatch.Replace, DescribeAdd(address),
@@ -27,11 +22,6 @@ public sealed partial class RouteNetlink
         "list addresses", AddressMessage.Get, writer => AddressMessage.WriteList(writer, linkIndex),
         // Kernels before 4.20 ignore the dump's filter.
         body => AddressMessage.Parse(body) is { } address && (linkIndex == 0 || address.LinkIndex == linkIndex) ? address : null);
-
-    /// <summary>Adds a route; EEXIST when one of the same destination, table and metric exists.</summary>
-    public void AddRoute(Route route) => Request(
-        RouteMessage.New, NetlinkBatch.Create | NetlinkBatch.Exclusive, $"add {Describe(route)}",
-        writer => RouteMessage.Write(writer, route, deleting: false));
 
     /// <summary>Adds a route, or replaces the one of the same destination, table and metric.</summary>
     public void ReplaceRoute(Route route) => Request(
@@ -78,24 +68,6 @@ public sealed partial class RouteNetlink
         return isLearned ? route! with { MtuBytes = LookUp(destination, source, fibMatch: true).Route?.MtuBytes } : route;
     }
 
-    /// <summary>Adds a routing rule; EEXIST when the same one exists.</summary>
-    public void AddRule(MarkRule rule) => Request(
-        RuleMessage.New, NetlinkBatch.Create | NetlinkBatch.Exclusive, $"add {Describe(rule)}",
-        writer => RuleMessage.Write(writer, FamilyCode(rule.Family), rule));
-
-    /// <summary>Deletes a routing rule.</summary>
-    /// <returns>False when there was none.</returns>
-    public bool DeleteRule(MarkRule rule) =>
-        TryDelete(RuleMessage.Delete, $"delete {Describe(rule)}", writer => RuleMessage.Write(writer, FamilyCode(rule.Family), rule));
-
-    /// <summary>Lists the routing rules of both families that match a mark.</summary>
-    public IReadOnlyList<MarkRule> ListRules() => RuleMessage.List(_socket, RuleMessage.Parse);
-
-    /// <summary>Adds a neighbour entry; EEXIST when there is one.</summary>
-    public void AddNeighbour(Neighbour neighbour) => Request(
-        NeighbourMessage.New, NetlinkBatch.Create | NetlinkBatch.Exclusive, $"add {Describe(neighbour)}",
-        writer => NeighbourMessage.Write(writer, neighbour));
-
     /// <summary>Adds or replaces a neighbour entry.</summary>
     public void ReplaceNeighbour(Neighbour neighbour) => Request(
         NeighbourMessage.New, NetlinkBatch.Create | NetlinkBatch.Replace, $"replace {Describe(neighbour)}",
@@ -108,16 +80,6 @@ public sealed partial class RouteNetlink
         var neighbour = new Neighbour { LinkIndex = linkIndex, Address = address, State = NeighbourStates.None };
         return TryDelete(
             NeighbourMessage.Delete, $"delete {Describe(neighbour)}", writer => NeighbourMessage.Write(writer, neighbour));
-    }
-
-    /// <summary>Makes the kernel resolve a neighbour now, so that the first packet to it is not lost.</summary>
-    /// <remarks>Returns at once; the entry becomes reachable when the neighbour answers (NTF_USE).</remarks>
-    public void ProbeNeighbour(int linkIndex, IPAddress address)
-    {
-        var neighbour = new Neighbour { LinkIndex = linkIndex, Address = address, State = NeighbourStates.None };
-        Request(
-            NeighbourMessage.New, NetlinkBatch.Create, $"probe {Describe(neighbour)}",
-            writer => NeighbourMessage.Write(writer, neighbour, NeighbourMessage.Use));
     }
 
     /// <summary>Lists the neighbour entries of one family, of one link or (0) of all.</summary>
@@ -136,8 +98,6 @@ public sealed partial class RouteNetlink
     internal static string Describe(Route route) =>
         $"route {route.Destination}{(route.Gateway is null ? "" : $" via {route.Gateway}")} on link {route.LinkIndex}"
         + (route.Table == Route.MainTable ? "" : $" in table {route.Table}");
-
-    private static string Describe(MarkRule rule) => $"rule fwmark 0x{rule.Mark:x} lookup {rule.Table}";
 
     private static string Describe(InterfaceAddress address) => $"{address.Address}/{address.PrefixLength}";
 

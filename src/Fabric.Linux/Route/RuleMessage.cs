@@ -10,56 +10,76 @@ internal static class RuleMessage
 {
     public const ushort New = 32, Delete = 33, Get = 34;
 
-    private const ushort Priority = 6, Mark = 10, Table = 15, Protocol = 21;
-    private const byte ToTable = 1;
+    private const ushort Destination = 1, Source = 2, InputDevice = 3, GotoTarget = 4, Priority = 6, Mark = 10, SuppressGroup = 13, SuppressLength = 14;
+    private const ushort Table = 15, Mask = 16, Padding = 18, Protocol = 21, IpProtocol = 22, DestinationPorts = 24, DestinationPortMask = 29;
     private const uint InvertFlag = 2;
 
-    public static void Write(NetlinkWriter writer, byte family, MarkRule rule)
+    /// <exception cref="ArgumentException">The rule has <see cref="RoutingRule.HasUnknownSelectors"/>.</exception>
+    public static void Write(NetlinkWriter writer, RoutingRule rule)
     {
-        writer.Put(new RouteMessage.Header { Family = family, Type = ToTable, Flags = rule.IsInverted ? InvertFlag : 0 });
+        if (rule.HasUnknownSelectors)
+            throw new ArgumentException($"the rule {rule} is not fully known", nameof(rule));
+        writer.Put(new RouteMessage.Header
+        {
+            Family = (byte)(rule.Family == AddressFamily.InterNetworkV6 ? Libc.AfInet6 : Libc.AfInet), Type = (byte)rule.Action,
+            SourceLength = (byte)(rule.Source?.PrefixLength ?? 0), DestinationLength = (byte)(rule.Destination?.PrefixLength ?? 0),
+            Flags = rule.IsInverted ? InvertFlag : 0,
+        });
         writer.U32(Priority, rule.Priority);
-        writer.U32(Mark, rule.Mark);
         writer.U32(Table, rule.Table);
-        if (rule.Protocol != 0)
-            writer.U8(Protocol, rule.Protocol);
+        writer.U8(Protocol, rule.Protocol);
+        if (rule.Source is { } source)
+            writer.Address(Source, source.BaseAddress);
+        if (rule.Destination is { } destination)
+            writer.Address(Destination, destination.BaseAddress);
+        if (rule.InputDevice is { } device)
+            writer.Text(InputDevice, device);
+        if (rule.IpProtocol != 0)
+            writer.U8(IpProtocol, rule.IpProtocol);
+        if (rule.DestinationPort != 0)
+            writer.Attribute(DestinationPorts, MemoryMarshal.AsBytes<ushort>([rule.DestinationPort, rule.DestinationPort]));
+        if (rule.Mask != 0)
+        {
+            writer.U32(Mark, rule.Mark);
+            writer.U32(Mask, rule.Mask);
+        }
     }
 
-    /// <summary>Lists the rules of all families for which <paramref name="parse"/> does not return null.</summary>
-    public static List<T> List<T>(NetlinkSocket socket, Func<ReadOnlySpan<byte>, T?> parse)
-        where T : class
-    {
-        try
-        {
-            return socket.List("list rules", Get, writer => writer.Put(new RouteMessage.Header()), parse);
-        }
-        catch (NetlinkException e) when (e.Errno == Errno.NotSupported)
-        {
-            // The kernel was built without policy routing.
-            return [];
-        }
-    }
-
-    /// <summary>Decodes RTM_NEWRULE; null when cut off, of another family, or without a mark.</summary>
-    public static MarkRule? Parse(ReadOnlySpan<byte> body)
+    /// <summary>Decodes RTM_NEWRULE; null when cut off, or of another family.</summary>
+    public static RoutingRule? Parse(ReadOnlySpan<byte> body)
     {
         if (body.Length < RouteMessage.HeaderLength || body[0] is not (Libc.AfInet or Libc.AfInet6))
             return null;
-        uint priority = 0, mark = 0, table = 0;
-        byte protocol = 0;
+        var header = MemoryMarshal.Read<RouteMessage.Header>(body);
+        var rule = new RoutingRule(header.Family == Libc.AfInet ? AddressFamily.InterNetwork : AddressFamily.InterNetworkV6, 0, header.Table)
+        {
+            Action = (RuleAction)header.Type, IsInverted = (header.Flags & InvertFlag) != 0, HasUnknownSelectors = header.Tos != 0,
+        };
         var attributes = NetlinkAttributes.AfterHeader(body, RouteMessage.HeaderLength);
         while (attributes.Next())
         {
-            switch (attributes.Type)
+            rule = attributes.Type switch
             {
-                case Priority: priority = attributes.U32(); break;
-                case Mark: mark = attributes.U32(); break;
-                case Table: table = attributes.U32(); break;
-                case Protocol when attributes.Value is [var value]: protocol = value; break;
-            }
+                Priority => rule with { Priority = attributes.U32() },
+                Table => rule with { Table = attributes.U32() },
+                Source when attributes.Address() is { } address => rule with { Source = RouteMessage.IPNetworkOf(address, header.SourceLength) },
+                Destination when attributes.Address() is { } address => rule with { Destination = RouteMessage.IPNetworkOf(address, header.DestinationLength) },
+                InputDevice => rule with { InputDevice = attributes.Text() },
+                Mark => rule with { Mark = attributes.U32() },
+                Mask => rule with { Mask = attributes.U32() },
+                Protocol when attributes.Value is [var protocol] => rule with { Protocol = protocol },
+                IpProtocol when attributes.Value is [var protocol] => rule with { IpProtocol = protocol },
+                DestinationPorts when MemoryMarshal.Cast<byte, ushort>(attributes.Value) is [var first, var last] && first == last =>
+                    rule with { DestinationPort = first },
+                // Since Linux 6.15, a single port comes with a full mask.
+                DestinationPortMask when attributes.Value is [0xff, 0xff] => rule,
+                // The kernel reports an unused suppressor as -1.
+                SuppressGroup or SuppressLength when attributes.U32() == uint.MaxValue => rule,
+                GotoTarget or Padding => rule,
+                _ => rule with { HasUnknownSelectors = true },
+            };
         }
-        return mark == 0 ? null : new MarkRule(body[0] == Libc.AfInet ? AddressFamily.InterNetwork : AddressFamily.InterNetworkV6, priority, mark, table)
-        {
-            IsInverted = (MemoryMarshal.Read<RouteMessage.Header>(body).Flags & InvertFlag) != 0, Protocol = protocol,
-        };
+
+        return rule;
     }
 }

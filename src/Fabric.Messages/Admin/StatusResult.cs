@@ -54,9 +54,7 @@ public sealed record StatusResult(
 /// The upgrade is finalized automatically once all nodes have run this release for this long. Null if only a command finalizes it.
 /// </param>
 /// <param name="FinalAt">The time of automatic finalization, if no node blocks it.</param>
-/// <param name="IsNewCluster">No member has ever run a release with an older format, so no upgrade is in progress.</param>
-public sealed record UpgradeInfo(int Format, bool IsFinal, ImmutableArray<string> Lagging, double? FinalAfterSeconds, DateTimeOffset? FinalAt,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] bool IsNewCluster = false);
+public sealed record UpgradeInfo(int Format, bool IsFinal, ImmutableArray<string> Lagging, double? FinalAfterSeconds, DateTimeOffset? FinalAt);
 
 /// <summary>This agent's membership in the Akka cluster.</summary>
 /// <param name="Address">The address that other agents connect to.</param>

@@ -8,8 +8,8 @@ namespace Fabric.Messages;
 /// <param name="Underlay">Null if the options are invalid, or the node has no underlay address.</param>
 public sealed record NodeReport(ImmutableArray<CheckResult> Results, NodeUnderlay? Underlay)
 {
-    /// <summary>One for each IP family of the underlay; null from an earlier release.</summary>
-    public ImmutableArray<NeighborTable>? NeighborTables { get; init; }
+    /// <summary>One for each IP family of the underlay.</summary>
+    public ImmutableArray<NeighborTable> NeighborTables { get; init; } = [];
 }
 
 /// <summary>The kernel's table of ARP or neighbor discovery entries, which the node and all its pods share.</summary>

@@ -26,10 +26,10 @@ public static class ClusterEvents
         .Add("member-removed/1", ClusterEventJson.Default.MemberRemoved)
         .Add("singleton-moved/1", ClusterEventJson.Default.SingletonMoved)
         // The manifest's version is the finalized format level (storage format version), so a release without that level stops at this event and reports it.
-        .Add("upgrade-finalized/2", ClusterEventJson.Default.UpgradeFinalized, level: 2)
-        .Add("upgrade-finalized/3", ClusterEventJson.Default.UpgradeFinalized, level: 3)
-        .Add("upgrade-finalized/4", ClusterEventJson.Default.UpgradeFinalized, level: 4)
-        .Add("upgrade-finalized/5", ClusterEventJson.Default.UpgradeFinalized, level: 5)
+        .AddSuperseded("upgrade-finalized/2", ClusterEventJson.Default.UpgradeFinalized)
+        .AddSuperseded("upgrade-finalized/3", ClusterEventJson.Default.UpgradeFinalized)
+        .AddSuperseded("upgrade-finalized/4", ClusterEventJson.Default.UpgradeFinalized)
+        .Add("upgrade-finalized/5", ClusterEventJson.Default.UpgradeFinalized)
         .Add("upgrade-finalized/6", ClusterEventJson.Default.UpgradeFinalized, level: 6)
         .Add("pod-cidr-source-chosen/1", ClusterEventJson.Default.SourceChosen)
         .Add("cluster-cidr-added/1", ClusterEventJson.Default.ClusterCidrAdded)
@@ -48,6 +48,5 @@ public static class ClusterEvents
         .Add("network-address-claimed/1", ClusterEventJson.Default.AddressClaimed)
         .Add("network-claim-released/1", ClusterEventJson.Default.ClaimReleased)
         .Add("network-namespace-kept/1", ClusterEventJson.Default.NamespaceKept, FormatLevel.NetworkGrants)
-        // Stored in a snapshot and never appended to a cluster stream, so it needs no new format level.
-        .Add("stream-rebuilt/1", ClusterEventJson.Default.StreamRebuilt, level: 3);
+        .Add("stream-rebuilt/1", ClusterEventJson.Default.StreamRebuilt);
 }

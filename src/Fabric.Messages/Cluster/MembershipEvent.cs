@@ -102,7 +102,7 @@ public abstract record MembershipEvent : IEvent
     {
         public override NodeName Node { get; init; } = Node;
 
-        public override string Describe() => $"the upgrade to format {Level} is final: {Reason}";
+        public override string Describe() => $"the cluster writes format {Level} from now on: {Reason}";
     }
 
     /// <summary>The cluster's singletons run on this node from now on.</summary>

@@ -14,13 +14,13 @@ namespace Fabric.Messages;
 public sealed class EventCatalog
 {
     private readonly ReadFormat[] _reads;
-    private readonly WriteFormat[] _writes;
     private readonly FrozenDictionary<string, ReadFormat> _byManifest;
     private readonly FrozenDictionary<Type, WriteFormat[]> _byType;
 
-    private EventCatalog(ReadFormat[] reads, WriteFormat[] writes, int level)
+    private EventCatalog(ReadFormat[] reads, WriteFormat[] writes)
     {
-        (_reads, _writes, Level) = (reads, writes, level);
+        _reads = reads;
+        Level = writes.Select(f => f.Level).Append(FormatLevel.OldestWritten).Max();
         _byManifest = reads.ToFrozenDictionary(f => f.Declaration.Manifest, StringComparer.Ordinal);
         _byType = writes.GroupBy(f => f.Type).ToFrozenDictionary(g => g.Key, g => g.OrderByDescending(f => f.Level).ToArray());
         if (_byType.Values.FirstOrDefault(g => g.DistinctBy(f => f.Level).Count() < g.Length) is { } duplicates)
@@ -37,15 +37,6 @@ public sealed class EventCatalog
     /// <summary>The highest level (storage format version) of all manifests. Each node reports it to the cluster (<see cref="FormatLevel"/>).</summary>
     public int Level { get; }
 
-    /// <summary>A catalog that reads all that this one reads, and writes <typeparamref name="T"/> under the new manifest once its level is allowed.</summary>
-    public EventCatalog With<T>(string manifest, JsonTypeInfo<T> json, int level)
-        where T : class, IEvent => new(
-        [.. _reads, ReadFormat.Of(new EventDeclaration(manifest, json, level))], [.. _writes, new WriteFormat(typeof(T), manifest, json, level, (e, _) => e)],
-        Math.Max(Level, level));
-
-    /// <summary>The catalog as an older release has it: only the manifests up to this format level.</summary>
-    public EventCatalog UpToLevel(int level) => new([.. _reads.Where(f => f.Declaration.Level <= level)], [.. _writes.Where(f => f.Level <= level)], level);
-
     /// <summary>The manifest under which an event is written.</summary>
     /// <param name="level">The highest level that may be written. There is no limit by default.</param>
     public string ManifestOf(IEvent e, int level = int.MaxValue) => FormatOf(e, level).Manifest;
@@ -54,11 +45,10 @@ public sealed class EventCatalog
     public int LevelOf(IEvent e) => FormatsOf(e)[^1].Level;
 
     /// <param name="level">As for <see cref="ManifestOf"/>.</param>
-    /// <param name="at">The event's timestamp, which some old formats repeat in the payload.</param>
-    public byte[] Encode(IEvent e, int level = int.MaxValue, Hlc at = default)
+    public byte[] Encode(IEvent e, int level = int.MaxValue)
     {
         var format = FormatOf(e, level);
-        return JsonSerializer.SerializeToUtf8Bytes(format.Write(e, at), format.Json);
+        return JsonSerializer.SerializeToUtf8Bytes(format.Write(e), format.Json);
     }
 
     /// <returns>False for an unknown manifest. The caller must stop replaying at that event.</returns>
@@ -82,12 +72,9 @@ public sealed class EventCatalog
         ? formats
         : throw new ArgumentException($"{e.GetType().Name} has no manifest: register it in its catalog", nameof(e));
 
-    private sealed record ReadFormat(EventDeclaration Declaration, Func<object, IEvent> Read)
-    {
-        public static ReadFormat Of(EventDeclaration declaration) => new(declaration, stored => (IEvent)stored);
-    }
+    private sealed record ReadFormat(EventDeclaration Declaration, Func<object, IEvent> Read);
 
-    private sealed record WriteFormat(Type Type, string Manifest, JsonTypeInfo Json, int Level, Func<IEvent, Hlc, object> Write);
+    private sealed record WriteFormat(Type Type, string Manifest, JsonTypeInfo Json, int Level, Func<IEvent, object> Write);
 
     /// <summary>Collects declarations; <see cref="Build"/> makes the catalog.</summary>
     public sealed class Builder
@@ -96,32 +83,36 @@ public sealed class EventCatalog
         private readonly List<WriteFormat> _writes = [];
 
         /// <summary>Declares an event that is serialized directly.</summary>
-        /// <param name="level">The format level of the release that introduced the event.</param>
-        /// <param name="legacy">The backward-compatible format that is written until the cluster allows that level.</param>
-        /// <param name="isDetail">See <see cref="EventDeclaration.IsDetail"/>.</param>
-        public Builder Add<T>(string manifest, JsonTypeInfo<T> json, int level = FormatLevel.First, LegacyFormat? legacy = null, bool isDetail = false)
-            where T : class, IEvent
+        public Builder Add(EventDeclaration declaration)
         {
-            _reads.Add(ReadFormat.Of(new EventDeclaration(manifest, json, level) { Legacy = legacy, IsDetail = isDetail }));
-            _writes.Add(new WriteFormat(typeof(T), manifest, json, level, (e, _) => e));
-            if (legacy is not null)
-                _writes.Add(new WriteFormat(typeof(T), legacy.Manifest, legacy.Json, FormatLevel.First, legacy.Write));
+            _reads.Add(new ReadFormat(declaration, stored => (IEvent)stored));
+            if (!declaration.IsSuperseded)
+                _writes.Add(new WriteFormat(declaration.Json.Type, declaration.Manifest, declaration.Json, declaration.Level, e => e));
             return this;
         }
 
-        /// <summary>Declares an event of the first format level that is serialized as another type.</summary>
+        /// <inheritdoc cref="Add(EventDeclaration)"/>
+        /// <param name="level">Needed only for a manifest that the last release can't read.</param>
+        /// <param name="isDetail">See <see cref="EventDeclaration.IsDetail"/>.</param>
+        public Builder Add<T>(string manifest, JsonTypeInfo<T> json, int level = FormatLevel.First, LegacyFormat? legacy = null, bool isDetail = false)
+            where T : class, IEvent => Add(new EventDeclaration(manifest, json, level) { Legacy = legacy, IsDetail = isDetail });
+
+        /// <summary>Declares a manifest that is only read.</summary>
+        public Builder AddSuperseded<T>(string manifest, JsonTypeInfo<T> json, LegacyFormat? legacy = null)
+            where T : class, IEvent => Add(new EventDeclaration(manifest, json, FormatLevel.First) { Legacy = legacy, IsSuperseded = true });
+
+        /// <summary>Declares an event that is serialized as another type.</summary>
         /// <param name="read">Converts the stored type to an event. It may return any event that uses this format as its <see cref="LegacyFormat"/>.</param>
         public Builder Add<T, TStored>(string manifest, JsonTypeInfo<TStored> json, Func<TStored, IEvent> read, Func<T, TStored> write)
             where T : class, IEvent
             where TStored : class
         {
             _reads.Add(new ReadFormat(new EventDeclaration(manifest, json, FormatLevel.First), stored => read((TStored)stored)));
-            _writes.Add(new WriteFormat(typeof(T), manifest, json, FormatLevel.First, (e, _) => write((T)e)));
+            _writes.Add(new WriteFormat(typeof(T), manifest, json, FormatLevel.First, e => write((T)e)));
             return this;
         }
 
-        public EventCatalog Build() =>
-            new([.. _reads.Select(WithLegacyFormats)], [.. _writes], _writes.Select(f => f.Level).DefaultIfEmpty(FormatLevel.First).Max());
+        public EventCatalog Build() => new([.. _reads.Select(WithLegacyFormats)], [.. _writes]);
 
         private ReadFormat WithLegacyFormats(ReadFormat format)
         {

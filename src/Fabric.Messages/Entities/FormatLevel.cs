@@ -9,6 +9,9 @@ public static class FormatLevel
 {
     public const int First = 1;
 
+    /// <summary>The last release's level. This version writes no earlier one, so journals and clusters are raised to it without a delay.</summary>
+    public const int OldestWritten = 5;
+
     /// <summary>From this level on, agents publish their host ports, and accept the external clients that other nodes relay.</summary>
     public const int Relays = 6;
 

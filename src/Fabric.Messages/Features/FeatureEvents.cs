@@ -29,7 +29,7 @@ public abstract class FeatureEvents : IContribution
     }
 }
 
-/// <summary>A feature's event that names pods, so that <c>fabric events --pod</c> finds it.</summary>
+/// <summary>A feature's event that names pods, so that <c>fabric events NAME</c> finds it.</summary>
 public interface IPodEvent : IEvent
 {
     /// <param name="pod">NAMESPACE/NAME.</param>

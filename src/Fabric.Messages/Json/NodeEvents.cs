@@ -18,12 +18,12 @@ public static class NodeEvents
         .Add("ofport-assigned/1", NodeEventJson.Default.OfPortAssigned)
         .Add<PortEvent.AttachmentReady, StoredAttachmentReady>(
             StoredAttachmentReady.Manifest, StoredFormatJson.Default.StoredAttachmentReady, stored => stored.ToEvent(), StoredAttachmentReady.Of)
-        .Add("link-repaired/1", NodeEventJson.Default.LinkRepaired, level: 2, StoredAttachmentReady.AsLegacyFormat("linkRepairs"))
-        .Add("mac-changed/1", NodeEventJson.Default.MacChanged, level: 2, StoredAttachmentReady.AsLegacyFormat("newMac"))
-        .Add("addresses-leased/1", NodeEventJson.Default.AddressesLeased, level: 2, StoredAttachmentReady.AsLegacyFormat("lease"))
-        .Add("place-changed/1", NodeEventJson.Default.UserBridgePortChanged, level: 2, StoredAttachmentReady.AsLegacyFormat("userBridge"))
-        .Add("chains-changed/1", NodeEventJson.Default.ChainsChanged, level: 2, StoredAttachmentReady.AsLegacyFormat("chains"))
-        .Add("mtu-changed/1", NodeEventJson.Default.MtuChanged, level: 3, StoredAttachmentReady.AsLegacyFormat("newMtuBytes"))
+        .Add("link-repaired/1", NodeEventJson.Default.LinkRepaired, legacy: StoredAttachmentReady.AsLegacyFormat("linkRepairs"))
+        .Add("mac-changed/1", NodeEventJson.Default.MacChanged, legacy: StoredAttachmentReady.AsLegacyFormat("newMac"))
+        .Add("addresses-leased/1", NodeEventJson.Default.AddressesLeased, legacy: StoredAttachmentReady.AsLegacyFormat("lease"))
+        .Add("place-changed/1", NodeEventJson.Default.UserBridgePortChanged, legacy: StoredAttachmentReady.AsLegacyFormat("userBridge"))
+        .Add("chains-changed/1", NodeEventJson.Default.ChainsChanged, legacy: StoredAttachmentReady.AsLegacyFormat("chains"))
+        .Add("mtu-changed/1", NodeEventJson.Default.MtuChanged, legacy: StoredAttachmentReady.AsLegacyFormat("newMtuBytes"))
         .Add("attachment-failed/1", NodeEventJson.Default.AttachmentFailed)
         .Add("attachment-orphaned/1", NodeEventJson.Default.AttachmentOrphaned)
         .Add("detach-requested/1", NodeEventJson.Default.DetachRequested)
@@ -34,8 +34,8 @@ public static class NodeEvents
         .Add("detached/1", NodeEventJson.Default.Detached)
         .Add("pool-opened/1", NodeEventJson.Default.PoolOpened)
         .Add("pool-closed/1", NodeEventJson.Default.PoolClosed)
-        .Add("pool-block-added/1", NodeEventJson.Default.BlockAdded, PoolBlock.MinFormatLevel)
-        .Add("pool-block-removed/1", NodeEventJson.Default.BlockRemoved, PoolBlock.MinFormatLevel)
+        .Add("pool-block-added/1", NodeEventJson.Default.BlockAdded)
+        .Add("pool-block-removed/1", NodeEventJson.Default.BlockRemoved)
         .Add("address-allocated/1", NodeEventJson.Default.AddressAllocated, isDetail: true)
         .Add("address-released/1", NodeEventJson.Default.AddressReleased, isDetail: true)
         .Add("bridge-configured/1", NodeEventJson.Default.BridgeConfigured)
@@ -70,8 +70,8 @@ public static class NodeEvents
         .Add(ObservedEventFormat.Manifest, NodeEventJson.Default.ClusterEventObserved)
         .AddAgentEvent("agent-joined/1", NodeEventJson.Default.AgentJoined, (copy, agent) => new(copy.Source, copy.SequenceNr, agent.Node))
         .AddAgentEvent("agent-unreachable/1", NodeEventJson.Default.AgentUnreachable,
-            (copy, agent) => new(copy.Source, copy.SequenceNr, agent.Node, agent.UnreachableFrom), e => e.UnreachableFrom)
+            (copy, agent) => new(copy.Source, copy.SequenceNr, agent.Node, agent.UnreachableFrom))
         .AddAgentEvent("agent-reachable/1", NodeEventJson.Default.AgentReachable, (copy, agent) => new(copy.Source, copy.SequenceNr, agent.Node))
         .AddAgentEvent("agent-gone/1", NodeEventJson.Default.AgentGone,
-            (copy, agent) => new(copy.Source, copy.SequenceNr, agent.Node, agent.UnreachableFrom), e => e.UnreachableFrom);
+            (copy, agent) => new(copy.Source, copy.SequenceNr, agent.Node, agent.UnreachableFrom));
 }

@@ -8,9 +8,6 @@ namespace Fabric.Messages;
 public sealed record PoolBlock(Cidr Cidr, NetworkSubnet? Subnet,
     [property: Redact(Sensitive.PodKey), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Claim = null)
 {
-    /// <summary>The format level from which a pool can have several blocks.</summary>
-    public const int MinFormatLevel = 4;
-
     /// <summary>In a pod CIDR: the network address, the gateway, and the host identity, which is the host's source address towards pods.</summary>
     public const int ReservedInPodCidr = 3;
 

@@ -118,10 +118,6 @@ public abstract record PortEvent : IEvent
         private protected AttachmentChanged()
         {
         }
-
-        /// <summary>The attachment's original ready event. Only the legacy storage format repeats it (<see cref="StoredAttachmentReady"/>).</summary>
-        [JsonIgnore]
-        public AttachmentReady? Ready { get; init; }
     }
 
     /// <summary>An external change to the link's host end, or to its port on a user-managed bridge, was reverted.</summary>

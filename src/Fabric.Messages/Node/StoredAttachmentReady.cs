@@ -1,11 +1,10 @@
 using System.Collections.Immutable;
-using System.Diagnostics;
 using System.Text.Json.Serialization;
 
 namespace Fabric.Messages;
 
 /// <summary>
-/// The stored format of <c>attachment-ready/1</c>. Early releases also use it for later changes of a ready attachment. Such a record repeats the
+/// The stored format of <c>attachment-ready/1</c>. The first releases also used it for later changes of a ready attachment. Such a record repeats the
 /// original values, and sets at most one of the last six properties.
 /// </summary>
 internal sealed record StoredAttachmentReady(int Attempt, int HostIfIndex, MacAddress HostMac, int PodIfIndex, MacAddress Mac, OfPort OfPort,
@@ -46,15 +45,14 @@ internal sealed record StoredAttachmentReady(int Attempt, int HostIfIndex, MacAd
 
     public PortEvent ToEvent()
     {
-        var ready = new PortEvent.AttachmentReady(
-            Attempt, HostIfIndex, HostMac, PodIfIndex, Mac, OfPort, InterfaceUuid, LinkMadeAt, ForwardingAt, SkippedRoutes, UserOfPort);
-        return NewMac is { } mac ? new PortEvent.MacChanged(mac) { Ready = ready }
-            : LinkRepairs is { } findings ? new PortEvent.LinkRepaired(findings) { Ready = ready }
-            : Lease is { } lease ? new PortEvent.AddressesLeased(lease) { Ready = ready }
-            : UserBridge is { } port ? new PortEvent.UserBridgePortChanged(port) { Ready = ready }
-            : Chains is { } chains ? new PortEvent.ChainsChanged(chains) { Ready = ready }
-            : NewMtuBytes is { } mtu ? new PortEvent.MtuChanged(mtu) { Ready = ready }
-            : ready;
+        return NewMac is { } mac ? new PortEvent.MacChanged(mac)
+            : LinkRepairs is { } findings ? new PortEvent.LinkRepaired(findings)
+            : Lease is { } lease ? new PortEvent.AddressesLeased(lease)
+            : UserBridge is { } port ? new PortEvent.UserBridgePortChanged(port)
+            : Chains is { } chains ? new PortEvent.ChainsChanged(chains)
+            : NewMtuBytes is { } mtu ? new PortEvent.MtuChanged(mtu)
+            : new PortEvent.AttachmentReady(
+                Attempt, HostIfIndex, HostMac, PodIfIndex, Mac, OfPort, InterfaceUuid, LinkMadeAt, ForwardingAt, SkippedRoutes, UserOfPort);
     }
 
     public static StoredAttachmentReady Of(PortEvent.AttachmentReady e) => new(
@@ -65,22 +63,7 @@ internal sealed record StoredAttachmentReady(int Attempt, int HostIfIndex, MacAd
 
     /// <summary>Declares this format as the <see cref="LegacyFormat"/> of a change event.</summary>
     /// <param name="property">The JSON property that identifies the change.</param>
-    public static LegacyFormat AsLegacyFormat(string property) =>
-        new(Manifest, StoredFormatJson.Default.StoredAttachmentReady, $"\"{property}\":", (e, _) => FromChange((PortEvent.AttachmentChanged)e));
-
-    private static StoredAttachmentReady FromChange(PortEvent.AttachmentChanged change) => change switch
-    {
-        PortEvent.LinkRepaired e => OriginalValues(e) with { LinkRepairs = e.Findings },
-        PortEvent.MacChanged e => OriginalValues(e) with { NewMac = e.Mac },
-        PortEvent.AddressesLeased e => OriginalValues(e) with { Lease = e.Lease },
-        PortEvent.UserBridgePortChanged e => OriginalValues(e) with { UserBridge = e.Port },
-        PortEvent.ChainsChanged e => OriginalValues(e) with { Chains = e.Config },
-        PortEvent.MtuChanged e => OriginalValues(e) with { NewMtuBytes = e.MtuBytes },
-        _ => throw new UnreachableException(change.ToString()),
-    };
-
-    private static StoredAttachmentReady OriginalValues(PortEvent.AttachmentChanged e) =>
-        Of(e.Ready ?? new PortEvent.AttachmentReady(0, 0, default, 0, default, UserBridgePort.NoOfPort, "")) with { LinkMadeAt = null, ForwardingAt = null };
+    public static LegacyFormat AsLegacyFormat(string property) => new(Manifest, $"\"{property}\":");
 }
 
 /// <summary>The JSON format of stored types that are not events themselves.</summary>

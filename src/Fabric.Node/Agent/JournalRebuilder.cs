@@ -35,9 +35,6 @@ public sealed class JournalRebuilder(
         var unknownRecords = liveRecords.Where(r => !known.Ports.ContainsKey(r.Request.Attachment)).ToArray();
         if (unknownRecords.Length == 0)
             return 0;
-        // Records list address blocks only after the upgrade was finalized, so raise the new journal's format level to match.
-        if (liveRecords.Any(r => r.Blocks is not null))
-            await projection.Journal.RaiseLevelAsync(PoolBlock.MinFormatLevel, cancellationToken);
         foreach (var ports in liveRecords.Where(r => r.Network is not null).GroupBy(r => r.Network!.Network))
         {
             // Keep the initial blocks and those in use. An additional block without pods may have been released since the record was written.

@@ -12,9 +12,6 @@ public sealed record FlowMod(FlowModCommand Command, Flow Flow, ulong CookieMask
     /// <summary>Adds a flow, replacing one with the same key.</summary>
     public static FlowMod Add(Flow flow) => new(FlowModCommand.Add, flow);
 
-    /// <summary>Changes the actions of the flow with this key, if it exists; its cookie and counters stay.</summary>
-    public static FlowMod ModifyStrict(Flow flow) => new(FlowModCommand.ModifyStrict, flow);
-
     /// <summary>Deletes the flow with exactly this key, if it exists.</summary>
     public static FlowMod DeleteStrict(FlowKey key)
     {
@@ -31,7 +28,6 @@ public sealed record FlowMod(FlowModCommand Command, Flow Flow, ulong CookieMask
     public override string ToString() => Command switch
     {
         FlowModCommand.Add => $"add {Flow}",
-        FlowModCommand.ModifyStrict => $"modify_strict {Flow}",
         FlowModCommand.DeleteStrict => $"delete_strict {Flow.Key}",
         _ => $"delete {(Flow.Table == AllTables ? "all tables" : $"table={Flow.Table}")} {Flow.Match} " +
             $"cookie=0x{Flow.Cookie:x}/0x{CookieMask:x}",
@@ -47,9 +43,6 @@ public enum FlowModCommand : byte
 {
     /// <summary>Add a flow, replacing one with the same key.</summary>
     Add = 0,
-
-    /// <summary>Change the actions of the flow with exactly this key, if it exists.</summary>
-    ModifyStrict = 2,
 
     /// <summary>Delete every flow at least as specific as the match.</summary>
     Delete = 3,

@@ -47,9 +47,6 @@ public sealed partial class Match
     /// <summary>Ethernet source address.</summary>
     public Match EthSrc(EthAddr address) => With(OxmField.EthSrc, address.Value);
 
-    /// <summary>Ethernet source address under a mask.</summary>
-    public Match EthSrc(EthAddr address, EthAddr mask) => With(OxmField.EthSrc, address.Value, mask.Value);
-
     /// <summary>Ethernet destination address.</summary>
     public Match EthDst(EthAddr address) => With(OxmField.EthDst, address.Value);
 
@@ -100,9 +97,6 @@ public sealed partial class Match
     /// <summary>IP protocol; the Ethernet type must be set.</summary>
     public Match NwProto(byte protocol) => With(OxmField.NwProto, protocol);
 
-    /// <summary>IP TTL or hop limit.</summary>
-    public Match NwTtl(byte ttl) => With(OxmField.NwTtl, ttl);
-
     /// <summary>Fragments, or their absence.</summary>
     public Match IpFrag(IpFragment fragment)
     {
@@ -147,9 +141,6 @@ public sealed partial class Match
     /// <summary>Source link-layer address option of a neighbour solicitation.</summary>
     public Match NdSll(EthAddr address) => With(OxmField.NdSll, address.Value);
 
-    /// <summary>Target link-layer address option of a neighbour advertisement.</summary>
-    public Match NdTll(EthAddr address) => With(OxmField.NdTll, address.Value);
-
     /// <summary>ARP opcode: 1 request, 2 reply.</summary>
     public Match ArpOp(byte opcode) => With(OxmField.ArpOp, opcode);
 
@@ -161,9 +152,6 @@ public sealed partial class Match
 
     /// <summary>ARP sender hardware address.</summary>
     public Match ArpSha(EthAddr address) => With(OxmField.ArpSha, address.Value);
-
-    /// <summary>ARP target hardware address.</summary>
-    public Match ArpTha(EthAddr address) => With(OxmField.ArpTha, address.Value);
 
     private OxmField TransportPortField(bool source) => (Find(OxmField.NwProto) is { } p ? (uint)p.ValueBits : 0) switch
     {

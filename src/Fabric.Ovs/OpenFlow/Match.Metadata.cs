@@ -33,9 +33,6 @@ public sealed partial class Match
     /// <summary>Bits of a register or another maskable field.</summary>
     public Match Reg(Subfield subfield, ulong value) => With(subfield, value);
 
-    /// <summary>OpenFlow metadata.</summary>
-    public Match Metadata(ulong value, ulong mask = ulong.MaxValue) => With(OxmField.Metadata, value, mask);
-
     /// <summary>The skb mark.</summary>
     public Match PktMark(uint value, uint mask = uint.MaxValue) => With(OxmField.PktMark, value, mask);
 
@@ -55,12 +52,6 @@ public sealed partial class Match
 
     /// <summary>Connection mark.</summary>
     public Match CtMark(uint value, uint mask = uint.MaxValue) => With(OxmField.CtMark, value, mask);
-
-    /// <summary>Connection label, all bits.</summary>
-    public Match CtLabel(UInt128 value) => With(OxmField.CtLabel, value);
-
-    /// <summary>Connection label under a mask.</summary>
-    public Match CtLabel(UInt128 value, UInt128 mask) => With(OxmField.CtLabel, value, mask);
 
     /// <summary>IPv4 source of the connection's first packet; needs <see cref="Ip"/> and a valid state.</summary>
     public Match CtNwSrc(IPAddress address, int prefix = 32) => WithPrefix(OxmField.CtNwSrc, address, prefix);

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Diagnostics.CodeAnalysis;
 using System.Text;
 
 namespace Fabric.Ovs.OpenFlow;
@@ -31,21 +30,6 @@ public sealed partial class Match : IEquatable<Match>
 
     /// <summary>OXM entries of fields this library does not know, as received, in hexadecimal; usually empty.</summary>
     public string Opaque { get; }
-
-    /// <summary>
-    /// Reads a match as ovs-ofctl prints it or takes it: <c>tcp,nw_dst=10.0.0.0/8,tp_dst=80</c>, in any order, with commas or
-    /// blanks; without a priority.
-    /// </summary>
-    /// <exception cref="FormatException">The text is not a valid match.</exception>
-    public static Match Parse(string text) =>
-        TryParse(text, out var match, out var fault) ? match : throw new FormatException($"{fault}, in '{text}'");
-
-    /// <summary>Like <see cref="Parse"/>; <paramref name="fault"/> says what is wrong with the text.</summary>
-    public static bool TryParse(string text, [NotNullWhen(true)] out Match? match, [NotNullWhen(false)] out string? fault)
-    {
-        ArgumentNullException.ThrowIfNull(text);
-        return FlowParser.TryParse(text, static text => MatchParser.Read(FlowTerms.Split(text)), out match, out fault);
-    }
 
     /// <summary>The field's value and mask, or null when the field is wildcarded.</summary>
     public MatchField? Find(OxmField field)

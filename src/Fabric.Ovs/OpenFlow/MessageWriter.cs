@@ -83,7 +83,7 @@ internal static class MessageWriter
         w.U16((ushort)flow.Flags);
         w.U16(flow.Importance);
         Match(w, flow.Match);
-        if (mod.Command is FlowModCommand.Add or FlowModCommand.ModifyStrict) Instructions(w, flow.Actions);
+        if (mod.Command is FlowModCommand.Add) Instructions(w, flow.Actions);
         End(w, start);
     }
 
@@ -118,14 +118,6 @@ internal static class MessageWriter
         w.U64(filter.Cookie);
         w.U64(filter.CookieMask);
         Match(w, filter.Match);
-        End(w, start);
-    }
-
-    internal static void PortDescRequest(WireWriter w, uint xid)
-    {
-        var start = BeginMultipart(w, MultipartType.PortDesc, xid);
-        w.U32(OfPort.Any.Value);
-        w.Zero(4);
         End(w, start);
     }
 

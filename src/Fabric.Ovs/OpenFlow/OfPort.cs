@@ -42,9 +42,6 @@ public readonly record struct OfPort(uint Value)
     /// <summary>Takes a plain number as a port number.</summary>
     public static implicit operator OfPort(uint value) => new(value);
 
-    /// <summary>Takes a plain number as a port number.</summary>
-    public static OfPort FromUInt32(uint value) => new(value);
-
     /// <summary>The number, or the reserved name as ovs-ofctl prints it.</summary>
     public override string ToString() =>
         Value >= Unset.Value ? Names[Value - Unset.Value] : Value.ToString(CultureInfo.InvariantCulture);

@@ -61,11 +61,6 @@ public sealed partial class OpenFlowConnection
         "barrier", static (w, xid) => MessageWriter.HeaderOnly(w, MessageType.BarrierRequest, xid), IsBarrierReply,
         cancellationToken);
 
-    /// <summary>Checks that the switch answers.</summary>
-    public Task EchoAsync(CancellationToken cancellationToken = default) => _channel.RequestAsync(
-        "echo", (w, xid) => MessageWriter.HeaderOnly(w, MessageType.EchoRequest, xid),
-        static (type, _) => type == MessageType.EchoReply, cancellationToken);
-
     /// <summary>The flows of the switch, in the order it lists them.</summary>
     public async Task<IReadOnlyList<Flow>> DumpFlowsAsync(
         FlowFilter? filter = null, CancellationToken cancellationToken = default)
@@ -85,18 +80,6 @@ public sealed partial class OpenFlowConnection
                 type, MultipartType.FlowDesc, body, part => ReplyReader.ReadFlows(part, flows)),
             cancellationToken).ConfigureAwait(false);
         return flows;
-    }
-
-    /// <summary>The ports of the bridge.</summary>
-    public async Task<IReadOnlyList<PortDescription>> DumpPortsAsync(CancellationToken cancellationToken = default)
-    {
-        var ports = new List<PortDescription>();
-        await _channel.RequestAsync(
-            "dump ports", MessageWriter.PortDescRequest,
-            (type, body) => ReadMultipart(
-                type, MultipartType.PortDesc, body, part => ReplyReader.ReadPorts(part, ports)),
-            cancellationToken).ConfigureAwait(false);
-        return ports;
     }
 
     /// <summary>Deletes all conntrack entries of a zone.</summary>

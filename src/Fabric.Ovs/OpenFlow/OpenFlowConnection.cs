@@ -19,15 +19,12 @@ public sealed partial class OpenFlowConnection : IAsyncDisposable
     private OpenFlowConnection(string address, TimeProvider time, OpenFlowConnectionOptions options) =>
         _channel = new OpenFlowChannel(address, time, options, HandleUnsolicited);
 
-    /// <summary>The features that the switch reported when the connection was made.</summary>
-    public SwitchFeatures Features { get; private set; } = new(0, 0, 0);
-
     /// <summary>
     /// Completes with the reason when the connection ends, also by <see cref="DisposeAsync"/>. It never fails.
     /// </summary>
     public Task<OpenFlowException> Disconnected => _channel.Disconnected;
 
-    /// <summary>Connects, negotiates OpenFlow 1.5, and reads the switch's features.</summary>
+    /// <summary>Connects, negotiates OpenFlow 1.5, and waits for the switch's first reply.</summary>
     /// <param name="address">unix: and the absolute path of the bridge's .mgmt socket.</param>
     /// <param name="time">The clock for deadlines and keepalive.</param>
     /// <param name="options">Timeouts; null for the defaults.</param>
@@ -45,11 +42,7 @@ public sealed partial class OpenFlowConnection : IAsyncDisposable
         try
         {
             await connection._channel.ConnectAsync(cancellationToken).ConfigureAwait(false);
-            await connection._channel.RequestAsync("features", MessageWriter.FeaturesRequest, (_, body) =>
-            {
-                connection.Features = ReplyReader.ReadFeatures(body);
-                return true;
-            }, cancellationToken).ConfigureAwait(false);
+            await connection._channel.RequestAsync("features", MessageWriter.FeaturesRequest, (_, _) => true, cancellationToken).ConfigureAwait(false);
             return connection;
         }
         catch (SocketException e)
@@ -86,17 +79,3 @@ public sealed record OpenFlowConnectionOptions
     /// </summary>
     public TimeSpan? PollInterval { get; init; }
 }
-
-/// <summary>The switch's features (OpenFlow 1.5.1, 7.3.1).</summary>
-/// <param name="DatapathId">The bridge's id; its low 48 bits are its Ethernet address.</param>
-/// <param name="Tables">The number of flow tables.</param>
-/// <param name="Capabilities">OFPC_* bits; 0x200 is bundles.</param>
-public sealed record SwitchFeatures(ulong DatapathId, byte Tables, uint Capabilities);
-
-/// <summary>A port of the bridge (OpenFlow 1.5.1, 7.2.1).</summary>
-/// <param name="Port">Its number.</param>
-/// <param name="Name">Its name, at most 15 bytes: the wire has room for no more.</param>
-/// <param name="Address">Its Ethernet address.</param>
-/// <param name="IsDown">Whether it is administratively down (OFPPC_PORT_DOWN).</param>
-/// <param name="HasNoLink">Whether it has no carrier (OFPPS_LINK_DOWN).</param>
-public sealed record PortDescription(OfPort Port, string Name, EthAddr Address, bool IsDown, bool HasNoLink);

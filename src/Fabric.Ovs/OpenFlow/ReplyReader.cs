@@ -1,5 +1,3 @@
-using System.Text;
-
 namespace Fabric.Ovs.OpenFlow;
 
 /// <summary>Decodes the bodies of replies.</summary>
@@ -16,28 +14,6 @@ internal static class ReplyReader
             if (length < 24 || length > body.Length)
                 throw OpenFlowException.Malformed($"flow description of length {length}");
             into.Add(ReadFlow(body[..length]));
-            body = body[length..];
-        }
-    }
-
-    /// <summary>Reads the ports in one message of a multipart reply.</summary>
-    internal static void ReadPorts(ReadOnlySpan<byte> body, List<PortDescription> into)
-    {
-        while (body.Length > 0)
-        {
-            var r = new WireReader(body);
-            var port = r.U32();
-            var length = r.U16();
-            if (length < 40 || length > body.Length)
-                throw OpenFlowException.Malformed($"port description of length {length}");
-            r.Skip(2);
-            var address = (ulong)r.Number(6);
-            r.Skip(2);
-            var name = r.Take(NameLength);
-            var end = name.IndexOf((byte)0);
-            into.Add(new PortDescription(
-                port, Encoding.UTF8.GetString(end < 0 ? name : name[..end]), new EthAddr(address),
-                (r.U32() & 1) != 0, (r.U32() & 1) != 0));
             body = body[length..];
         }
     }
@@ -60,16 +36,6 @@ internal static class ReplyReader
         }
 
         return false;
-    }
-
-    internal static SwitchFeatures ReadFeatures(ReadOnlySpan<byte> body)
-    {
-        var r = new WireReader(body);
-        var datapath = r.U64();
-        r.Skip(4);
-        var tables = r.U8();
-        r.Skip(3);
-        return new SwitchFeatures(datapath, tables, r.U32());
     }
 
     private static FlowStatistics ReadFlow(ReadOnlySpan<byte> entry)

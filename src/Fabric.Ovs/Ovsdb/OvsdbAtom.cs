@@ -85,9 +85,6 @@ public readonly struct OvsdbAtom : IEquatable<OvsdbAtom>, IComparable<OvsdbAtom>
     /// <summary>The uuid; throws <see cref="InvalidOperationException"/> for another kind.</summary>
     public Guid AsUuid() => Kind is OvsdbAtomKind.Uuid ? _uuid : throw WrongKind(OvsdbAtomKind.Uuid);
 
-    /// <summary>The name of a named uuid; throws <see cref="InvalidOperationException"/> for another kind.</summary>
-    public string AsName() => Kind is OvsdbAtomKind.NamedUuid ? _text! : throw WrongKind(OvsdbAtomKind.NamedUuid);
-
     /// <summary>By kind, then by value; text in ordinal order.</summary>
     public int CompareTo(OvsdbAtom other) => Kind != other.Kind
         ? Kind.CompareTo(other.Kind)

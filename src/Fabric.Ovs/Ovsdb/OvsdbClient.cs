@@ -25,12 +25,6 @@ public sealed class OvsdbClient : IAsyncDisposable
     /// <summary>The name of the database, such as <c>Open_vSwitch</c>.</summary>
     public string Database { get; }
 
-    /// <summary>The schema that was read on the most recent connection.</summary>
-    public OvsdbSchema Schema => _connection.Schema;
-
-    /// <summary>True while requests can be sent.</summary>
-    public bool IsConnected => _connection.IsConnected;
-
     /// <summary>
     /// Connects and reads the schema. Throws <see cref="FormatException"/> for a malformed endpoint, and
     /// <see cref="OvsdbException"/> when the server is not reachable (transient) or does not have the database (permanent).

@@ -31,10 +31,6 @@ internal sealed class OvsdbConnection(OvsdbEndpoint endpoint, string database, T
 
     private OvsdbMonitors Monitors => field ??= new(database, SendRequest, () => _backoff = options.InitialBackoff);
 
-    public OvsdbSchema Schema => _schema!;
-
-    public bool IsConnected => _connected;
-
     /// <summary>Completes when requests can be sent, or with the reason why they never can.</summary>
     public Task<Reply<OvsdbSchema>> Ready => _ready.Task;
 

@@ -26,9 +26,6 @@ public sealed class OvsdbRow : IEquatable<OvsdbRow>, IEnumerable<KeyValuePair<st
     /// <summary>The value of a column; the empty set when the row does not have it.</summary>
     public OvsdbValue this[string column] => _columns.GetValueOrDefault(column, OvsdbValue.EmptySet);
 
-    /// <summary>True when the row has the column.</summary>
-    public bool Has(string column) => _columns.ContainsKey(column);
-
     /// <summary>This row with the column set.</summary>
     public OvsdbRow With(string column, OvsdbValue value) => new(_columns.SetItem(column, value));
 

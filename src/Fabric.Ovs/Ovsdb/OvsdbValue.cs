@@ -75,9 +75,6 @@ public sealed class OvsdbValue : IEquatable<OvsdbValue>
     public static OvsdbValue TextMap(IEnumerable<KeyValuePair<string, string>> pairs) =>
         Map(pairs.Select(pair => KeyValuePair.Create<OvsdbAtom, OvsdbAtom>(pair.Key, pair.Value)));
 
-    /// <summary>True when the set holds the element, or the map the key.</summary>
-    public bool Contains(OvsdbAtom key) => Keys.BinarySearch(key) >= 0;
-
     /// <summary>The value of a key of a map; null when it is absent or this is a set.</summary>
     public OvsdbAtom? this[OvsdbAtom key] =>
         IsMap && Keys.BinarySearch(key) is >= 0 and var index ? Values[index] : default(OvsdbAtom?);

@@ -55,12 +55,6 @@ public sealed class Packet : IEquatable<Packet>
         return packet.IsIp && match.Find(OxmField.NwTtl) is null ? packet.With(OxmField.NwTtl, 64) : packet;
     }
 
-    /// <summary>
-    /// Like <see cref="From"/>, of a match in the notation of ovs-ofctl: <c>in_port=11,tcp,nw_src=10.0.0.1,tp_dst=80</c>.
-    /// </summary>
-    /// <exception cref="FormatException">The text has another form.</exception>
-    public static Packet Parse(string text) => From(Match.Parse(text));
-
     /// <summary>Returns a copy with the field set to the value.</summary>
     /// <exception cref="ArgumentException">The value does not fit.</exception>
     public Packet With(OxmField field, UInt128 value)

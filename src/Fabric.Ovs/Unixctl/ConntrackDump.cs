@@ -63,12 +63,7 @@ public static class ConntrackDump
         }
     }
 
-    /// <summary>Reads the entries of all zones, unanswered ones too.</summary>
-    /// <exception cref="UnixctlException">The daemon does not run, or has no such datapath.</exception>
-    public static IAsyncEnumerable<TrackedEntry> ReadEntriesAsync(UnixctlClient vswitchd, string datapathType, CancellationToken cancellation) =>
-        ListAsync(vswitchd, [DatapathOf(datapathType)], cancellation);
-
-    /// <summary>As <see cref="ReadEntriesAsync"/>, with each entry's handshake and timeout.</summary>
+    /// <summary>Reads the entries of all zones, unanswered ones too, each with its handshake and timeout.</summary>
     /// <exception cref="UnixctlException">The daemon does not run, or has no such datapath.</exception>
     public static IAsyncEnumerable<TrackedEntry> ReadDetailsAsync(UnixctlClient vswitchd, string datapathType, CancellationToken cancellation) =>
         ListAsync(vswitchd, ["-m", "-s", DatapathOf(datapathType)], cancellation);

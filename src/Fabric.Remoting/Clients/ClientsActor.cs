@@ -12,7 +12,7 @@ namespace Fabric.Remoting;
 /// <remarks>Thousands of clients are spread over all members, so each member has few. Akka's receptionist detects failed clients.</remarks>
 internal sealed class ClientsActor : ReceiveActor, IWithTimers
 {
-    /// <summary>Agents of earlier releases select the actor by this name.</summary>
+    /// <summary>Other agents select the actor by this name.</summary>
     public const string Name = "guests";
 
     private static readonly TimeSpan ReportInterval = TimeSpan.FromSeconds(5);

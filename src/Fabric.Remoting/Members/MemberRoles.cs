@@ -30,7 +30,6 @@ internal static class MemberRoles
 
     public static int SlotOf(Member member) => NumberOf(member, SlotPrefix) ?? -1;
 
-    /// <returns>The member's format level. Early releases do not advertise one, and have the first level.</returns>
     public static int FormatOf(Member member) => NumberOf(member, FormatPrefix) ?? FormatLevel.First;
 
     private static int? NumberOf(Member member, string key) =>

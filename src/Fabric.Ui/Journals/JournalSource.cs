@@ -12,7 +12,7 @@ namespace Fabric.Ui.Journals;
 
 /// <summary>Holds the nodes' open journals for the web UI, and refreshes them as they grow.</summary>
 /// <remarks>
-/// Thread-safe. Views use <see cref="OpenAsync(CancellationToken)"/> to run the same queries as the CLI. Cluster-wide queries that must be fast use
+/// Thread-safe. Cluster-wide queries that must be fast use
 /// <see cref="Nodes"/>, which are already open.
 /// </remarks>
 internal sealed class JournalSource : IAsyncDisposable
@@ -71,10 +71,6 @@ internal sealed class JournalSource : IAsyncDisposable
             throw;
         }
     }
-
-    /// <summary>Opens all journals for one query, as the CLI does. The caller disposes the set.</summary>
-    public Task<JournalSet> OpenAsync(CancellationToken cancellationToken) =>
-        JournalSet.OpenAsync(Nodes.Select(n => n.History.Path), cancellationToken);
 
     /// <summary>Refreshes the journals periodically until cancelled.</summary>
     public async Task FollowAsync(CancellationToken cancellationToken)

@@ -43,9 +43,6 @@ public sealed class MapLayout
     public sealed record Box(MapGroup Group, int X, int Y, int Width, int Height, ImmutableArray<Chip> Chips)
     {
         public bool IsExpanded => !Chips.IsDefault;
-
-        /// <summary>The number of pods that don't fit into the box.</summary>
-        public int HiddenCount => IsExpanded ? Group.Pods.Length - Chips.Length : 0;
     }
 
     /// <summary>A pod's labeled rectangle inside a box.</summary>

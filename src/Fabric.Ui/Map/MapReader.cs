@@ -9,9 +9,6 @@ namespace Fabric.Ui.Map;
 /// <summary>Builds the cluster map for a point in time from the nodes' states and flow records. Thread-safe.</summary>
 internal sealed class MapReader(ClusterIndex cluster, ConnectionReader connectionReader)
 {
-    /// <summary>How far back from the moment connections are shown.</summary>
-    public static readonly TimeSpan ConnectionWindow = TimeSpan.FromHours(1);
-
     /// <summary>A placeholder map is shown only if reading takes longer than this.</summary>
     private static readonly TimeSpan s_placeholderDelay = TimeSpan.FromMilliseconds(200);
 

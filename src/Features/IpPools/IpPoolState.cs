@@ -31,8 +31,6 @@ public sealed class IpPoolState : IRoutedPrefixSource
 
     (string Name, JsonTypeInfo Type)? IStateSlice.SnapshotProperty => ("ipPools", IpPoolJson.Default.IpPoolState);
 
-    public IpPool? Find(string name) => Pools.FirstOrDefault(pool => pool.Name == name);
-
     public IStateSlice Apply(IEvent e)
     {
         if (e is not IpPoolsChanged change)

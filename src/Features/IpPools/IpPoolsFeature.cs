@@ -8,8 +8,5 @@ public static class IpPoolsFeature
 {
     public const FlowKind FlowKind = (FlowKind)10;
 
-    /// <summary>The format level of its events. A node of an earlier release would neither route a pool nor assign from it.</summary>
-    public const int Level = PoolBlock.MinFormatLevel;
-
     public static IContribution[] ForJournals() => [new IpPoolEvents(), IpPoolState.Empty, new IpPoolHistory()];
 }

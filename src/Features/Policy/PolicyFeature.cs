@@ -8,9 +8,6 @@ public static class PolicyFeature
 {
     public const FlowKind FlowKind = (FlowKind)5;
 
-    /// <summary>The format level with the peers and ICMP types of TrafficPolicies.</summary>
-    public const int TrafficPolicyLevel = 5;
-
     /// <summary>The format level with <see cref="SetExceptions"/>.</summary>
     public const int ExceptionLevel = 6;
 

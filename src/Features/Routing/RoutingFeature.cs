@@ -21,5 +21,5 @@ internal sealed class RoutingEvents : FeatureEvents
 {
     public override string StreamKind => RoutingChanged.StreamKind;
 
-    public override void AddNodeEvents(EventCatalog.Builder events) => events.AddObserved("routing-changed/1", RoutingJson.Default.RoutingChanged, level: 3);
+    public override void AddNodeEvents(EventCatalog.Builder events) => events.AddObserved("routing-changed/1", RoutingJson.Default.RoutingChanged);
 }

@@ -3,7 +3,6 @@ using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
-using Fabric.Actors;
 using Fabric.Entities;
 using Fabric.Messages;
 
@@ -204,9 +203,6 @@ public static class ServiceStateSnapshot
     private const int FrontendsPerChunk = 100;
 
     public static PersistenceId Id { get; } = new("service-state", "all");
-
-    /// <param name="ordering">The last event that is in the state.</param>
-    public static Snapshot Of(ServiceState state, long ordering) => new(Id, ordering, Manifest, default, Write(state));
 
     public static byte[] Write(ServiceState state)
     {

@@ -33,7 +33,7 @@ public sealed class SqliteNodeJournalCrashTests : IDisposable
         await foreach (var e in journal.ReadAllAsync(1, default))
             Assert.Equal(++ordering, e.Ordering);
         Assert.Equal(journal.LastOrdering, ordering);
-        Assert.Equal("ok", await journal.CheckAsync(default));
+        SqliteFile.AssertIntact(_directory.File);
     }
 
     [Fact]

@@ -102,7 +102,7 @@ public sealed class SqliteNodeJournalDiskTests : IDisposable
             Assert.Equal(journal.LastOrdering, other.LastOrdering);
         }
         await using var again = SqliteNodeJournal.Open(path);
-        Assert.Equal("ok", await again.CheckAsync(default));
+        SqliteFile.AssertIntact(path);
     }
 
     [SkippableFact]

@@ -116,8 +116,7 @@ public sealed class SqliteNodeJournalTests : IDisposable
         while (!compacting.IsCompleted)
             Assert.IsType<AppendOutcome.Appended>(await journal.AppendAsync(_appends.Next(A, next++), default));
         Assert.Equal(40_000, (await compacting).DroppedEvents);
-        Assert.Null(journal.CheckpointFailure);
-        Assert.Equal("ok", await journal.CheckAsync(default));
+        SqliteFile.AssertIntact(_directory.File);
         Assert.Equal(next, journal.LastOrdering);
     }
 

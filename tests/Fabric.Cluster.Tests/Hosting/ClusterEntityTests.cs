@@ -252,31 +252,22 @@ public sealed class ClusterEntityTests
     [Fact]
     public void A_finalized_upgrade_enables_the_new_format_and_excludes_the_previous_release() => SimulatedLoop.Run(async time =>
     {
-        var next = ClusterEvents.Catalog.With("member-up/2", ClusterEventJson.Default.MemberUp, level: 2);
+        const int Last = FormatLevel.OldestWritten, New = FormatLevel.Newest;
+        var next = ClusterEvents.Catalog.With("member-up/2", ClusterEventJson.Default.MemberUp, New);
         var one = ClusterActors.Start(_memory, time, "one", ClusterStreamSettings.Default with { Catalog = next });
-        await Observe(one, Lease("new", 1, 2));
-        await Observe(one, Lease("new", 2, 2));
-        await Finalize(one);
-        await Observe(one, Lease("new", 3, 2));
-        await Observe(one, Lease("new", 3, 2), Lease("old", 1, 1));
+        await Observe(one, Lease("new", 1, Last));
+        await Observe(one, Lease("new", 2, New));
+        await Finalize(one, New);
+        await Observe(one, Lease("new", 3, New));
+        await Observe(one, Lease("new", 3, New), Lease("old", 1, Last));
         var manifests = new List<string>();
         await foreach (var e in _memory.ReadAsync(Membership.Id("test"), 1, default))
             manifests.Add(e.Manifest);
         Assert.Equal(
-            ["member-joining/1", "member-up/1", "member-restarted/1", "member-up/1", "upgrade-finalized/2", "member-restarted/1", "member-up/2"], manifests);
-    });
-
-    [Fact]
-    public void The_finalization_event_uses_the_new_format_level_which_all_members_read() => SimulatedLoop.Run(async time =>
-    {
-        var one = ClusterActors.Start(_memory, time, "one", ClusterStreamSettings.Default);
-        await Observe(one, Lease("new", 1, 3), Lease("late", 1, 2));
-        await Finalize(one, 2);
-        await Observe(one, Lease("new", 1, 3), Lease("late", 2, 3));
-        await Finalize(one, 3);
-
-        Assert.Equal(["upgrade-finalized/2", "upgrade-finalized/3"], await _memory.ReadAsync(Membership.Id("test"), 1, default)
-            .Select(e => e.Manifest).Where(manifest => manifest.StartsWith("upgrade", StringComparison.Ordinal)).ToListAsync());
+            [
+                $"upgrade-finalized/{Last}", "member-joining/1", "member-up/1", "member-restarted/1", "member-up/1", $"upgrade-finalized/{New}",
+                "member-restarted/1", "member-up/2",
+            ], manifests);
     });
 
     [Fact]

@@ -24,7 +24,8 @@ public sealed class NodeOriginsTests
 
         var became = await ReadAsync(store, Membership.Id("test"));
         var joined = (await ReadAsync(store, VtepMesh.Id("test")))[^1];
-        Assert.All(became, e => Assert.Equal(new ObjectRef("Node", "", "node-a", "object-a", ""), e.ObjectRef));
+        Assert.All(became.Where(e => e.Manifest.StartsWith("member-", StringComparison.Ordinal)),
+            e => Assert.Equal(new ObjectRef("Node", "", "node-a", "object-a", ""), e.ObjectRef));
         Assert.Equal(new Causation(Membership.Id("test"), became[^1].SequenceNr), joined.Causation);
     });
 

@@ -7,7 +7,7 @@ namespace Fabric.Cluster.Tests;
 /// <summary>When an upgrade is final, and what becomes of agents of the last release then.</summary>
 public sealed class UpgradeTests
 {
-    private const int Last = FormatLevel.First, New = FormatLevel.Newest;
+    private const int Last = FormatLevel.OldestWritten, New = FormatLevel.Newest;
 
     private static readonly DateTimeOffset At = new(2026, 3, 1, 8, 0, 0, TimeSpan.Zero);
     private static readonly Membership Entity = new();
@@ -69,14 +69,27 @@ public sealed class UpgradeTests
     }
 
     [Fact]
-    public void A_cluster_is_new_until_a_member_of_another_format_joins()
+    public void A_new_cluster_begins_in_the_newest_format_that_its_first_nodes_read()
     {
-        Observe(See("a", New), See("b", New));
-        Observe(See("a", New, incarnation: 2), See("b", New), See("c", New));
-        Assert.True(_state.IsNew);
-        Observe(See("a", New, incarnation: 2), See("b", Last, incarnation: 2), See("c", New));
-        Observe(See("a", New, incarnation: 2), See("b", New, incarnation: 3), See("c", New));
-        Assert.False(_state.IsNew);
+        Assert.Empty(Observe());
+        Assert.Equal(["UpgradeFinalized", "MemberJoining", "MemberUp"], Observe(See("a", New)));
+        Assert.Equal(New, _state.EventLevel);
+
+        _state = Entity.Initial;
+        Observe(See("a", New), See("b", Last));
+        Observe(See("a", New), See("b", New, incarnation: 2));
+        Assert.Equal(Last, _state.EventLevel);
+    }
+
+    [Fact]
+    public void A_cluster_that_still_writes_the_first_format_gets_that_of_the_last_release_at_once()
+    {
+        _state = Entity.Evolve(_state, new MembershipEvent.MemberJoining(new NodeName("a"), "uid-a", 1, [], [], "0.9.1", Last, At));
+        Assert.Equal(FormatLevel.First, _state.EventLevel);
+
+        Observe(See("a", New, incarnation: 2));
+
+        Assert.Equal(Last, _state.EventLevel);
     }
 
     [Fact]
@@ -130,7 +143,7 @@ public sealed class UpgradeTests
     [Fact]
     public void An_upgrade_is_finalized_automatically_after_the_delay_if_all_members_are_reachable() => SimulatedLoop.Run(async time =>
     {
-        var store = new MemoryClusterStore();
+        var store = await StoreOfLastReleaseAsync(time);
         var stores = Enumerable.Range(0, 3).Select(_ => new Deadly(store)).ToList();
         var nodes = stores.Select((s, i) => new TestNode(s, time, i, Settings)).ToList();
         var runs = nodes.Select(n => n.RunAsync()).ToList();
@@ -160,7 +173,7 @@ public sealed class UpgradeTests
     [Fact]
     public void The_finalization_delay_continues_across_a_change_of_leader() => SimulatedLoop.Run(async time =>
     {
-        var store = new MemoryClusterStore();
+        var store = await StoreOfLastReleaseAsync(time);
         var nodes = Enumerable.Range(0, 2).Select(i => new TestNode(store, time, i, Settings)).ToArray();
         var runs = nodes.Select(n => n.RunAsync()).ToArray();
         await UntilAsync(() => nodes.All(n => n.Members?.Members.Count == 2), time);
@@ -188,6 +201,16 @@ public sealed class UpgradeTests
     {
         FinalizeAfter = TimeSpan.FromMinutes(5),
     };
+
+    /// <summary>The store of a cluster that a node of the last release has founded, and left.</summary>
+    private static async Task<MemoryClusterStore> StoreOfLastReleaseAsync(TimeProvider time)
+    {
+        var store = new MemoryClusterStore();
+        await using var founder = ClusterActors.Start(store, time, "founder");
+        await founder.Membership.AskAsync(new Membership.Command.Observe([See("founder", Last)]), default);
+        await founder.Membership.AskAsync(new Membership.Command.Remove(new NodeName("founder"), null, IsForced: true, "gone"), default);
+        return store;
+    }
 
     private static async Task UntilAsync(Func<bool> condition, TimeProvider time)
     {

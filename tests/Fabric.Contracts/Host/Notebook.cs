@@ -12,8 +12,6 @@ public sealed class Notebook : IRecordEntity<NotebookState>
 
     public string Kind => "notebook";
 
-    public StreamKind StreamKind => StreamKind.Record;
-
     public string StateManifest => "notebook-state/1";
 
     public JsonTypeInfo<NotebookState> StateJson => TallyJson.Default.NotebookState;

@@ -15,8 +15,6 @@ public sealed class Tally(Action<ICommand> decided) : IEntity<TallyState>
 
     public string Kind => "tally";
 
-    public StreamKind StreamKind => StreamKind.Decision;
-
     public string StateManifest => "tally-state/1";
 
     public JsonTypeInfo<TallyState> StateJson => TallyJson.Default.TallyState;

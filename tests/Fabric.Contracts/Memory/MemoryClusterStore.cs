@@ -42,7 +42,7 @@ public sealed class MemoryClusterStore : IClusterStore
             if (stream.LastSequenceNr != append.ExpectedSequenceNr)
                 return ValueTask.FromResult<AppendOutcome>(new AppendOutcome.Conflict(stream.Head(append.Stream)));
             foreach (var e in append.Events)
-                stream.Events.Add(AppendChecks.ToStored(e));
+                stream.Events.Add(AppendRules.AsStored(e, ordering: 0) with { Event = null });
             stream.LastSequenceNr = append.LastSequenceNr;
             stream.LastCommitId = append.CommitId;
             _commits++;

@@ -34,7 +34,7 @@ public sealed partial class MemoryJournal : INodeJournal
         }
     }
 
-    public int Level { get; private set; } = FormatLevel.First;
+    public int Level { get; private set; } = FormatLevel.OldestWritten;
 
     public ValueTask RaiseLevelAsync(int level, CancellationToken cancellationToken)
     {

@@ -36,7 +36,7 @@ public sealed partial class CheckTests(CheckLab lab) : IClassFixture<CheckLab>
         lab.WaitForNodeObjects();
         _manual.Shell($$"""
             cat >values.yaml <<END
-            image: {repository: registry.example/fabric, tag: 0.1.0}
+            image: {repository: registry.example/fabric, tag: 0.2.0}
             options: {services: all, datapath-type: {{LabDatapath.Default.Type}} }
             apiServer: {host: $API_HOST, port: $API_PORT}
             END

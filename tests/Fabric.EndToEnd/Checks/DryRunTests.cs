@@ -26,9 +26,9 @@ public sealed class DryRunTests(DryRunLab lab) : IClassFixture<DryRunLab>
     [Trait("Tier", "all")]
     public Task It_lists_the_very_flows_that_an_upgrade_then_changes() => lab.TestAsync(async () =>
     {
-        Skip.If(Shipped.OlderFormatAgent is null, "make test-all builds the earlier agent");
+        Skip.If(Shipped.ReleasedAgent is null, "make test-all builds the earlier agent");
         using var node = lab.NewNode();
-        (node.Program, node.Options["cluster-store"]) = (Shipped.OlderFormatAgent, $"sqlite:{node.Ovs.Folder}/cluster.db");
+        (node.Program, node.Options["cluster-store"]) = (Shipped.ReleasedAgent, $"sqlite:{node.Ovs.Folder}/cluster.db");
         await node.StartAsync();
         using var client = await node.AddPodAsync(ipv6: true);
         using var server = await node.AddPodAsync(ipv6: true);

@@ -141,13 +141,10 @@ public sealed class ChartTests
     [SkippableFact]
     public void A_rollout_of_the_agents_has_ten_rounds_and_the_other_pods_wait_unless_their_values_say_otherwise()
     {
-        // The second is what --reuse-values makes of an earlier release's values.
-        foreach (var bgp in (string[])["{}", "{updateStrategy: null}"])
-        {
-            var rendered = Render($"options: {{bgp: frr}}\nbgp: {bgp}\novs: {{enabled: true, updateStrategy: {{type: RollingUpdate}} }}");
-            Assert.Equal(["""{"rollingUpdate":{"maxUnavailable":"10%"},"type":"RollingUpdate"}""", """{"type":"OnDelete"}""", """{"type":"RollingUpdate"}"""],
-                ((string[])["node", "frr", "ovs"]).Select(name => One(rendered, "DaemonSet", $"fabric-{name}")["spec"]!["updateStrategy"]!.ToJsonString()));
-        }
+        var rendered = Render("options: {bgp: frr}\novs: {enabled: true, updateStrategy: {type: RollingUpdate} }");
+
+        Assert.Equal(["""{"rollingUpdate":{"maxUnavailable":"10%"},"type":"RollingUpdate"}""", """{"type":"OnDelete"}""", """{"type":"RollingUpdate"}"""],
+            ((string[])["node", "frr", "ovs"]).Select(name => One(rendered, "DaemonSet", $"fabric-{name}")["spec"]!["updateStrategy"]!.ToJsonString()));
     }
 
     [SkippableTheory]

@@ -10,7 +10,7 @@ public class HelmLab : KubeletLab
     protected override void Load(LabContainerd runtime)
     {
         base.Load(runtime);
-        foreach (var tag in (string[])["0.1.0", "0.2.0"])
+        foreach (var tag in (string[])["0.2.0", "0.3.0"])
             runtime.Tag("docker.io/library/fabric:dev", $"registry.example/fabric:{tag}");
     }
 }

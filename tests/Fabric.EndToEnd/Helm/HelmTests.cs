@@ -24,23 +24,23 @@ public sealed class HelmTests(HelmLab lab) : IClassFixture<HelmLab>
         var data = Data();
         using (LabTraffic.Serve(pods[1].Network!, Port, "web"))
         {
-            await MustRunAsync("0.1.0");
+            await MustRunAsync("0.2.0");
             Assert.Contains("fabric_ready 1", lab.Underlay.Namespace.Run("curl", "--silent", "--noproxy", "*", $"http://{lab.Nodes[0].Address}:9441/metrics"),
                 StringComparison.Ordinal);
             manual.Run(Page, "Upgrade");
-            await MustRunAsync("0.2.0");
+            await MustRunAsync("0.3.0");
             manual.Run(Page, "Roll back");
-            await MustRunAsync("0.1.0");
+            await MustRunAsync("0.2.0");
 
             manual.Shell("helm uninstall fabric -n fabric-system --wait");
             await MustReachAsync();
             manual.Shell("kubectl apply --server-side --force-conflicts -f k8s/fabric.yaml");
             await MustRunAsync("dev");
             manual.Run(Page, "Take over an installation from the manifests");
-            await MustRunAsync("0.1.0");
+            await MustRunAsync("0.2.0");
             // kubectl has set the same value as Helm.
             manual.Shell("helm upgrade fabric charts/fabric -n fabric-system --reuse-values --set agent.resources.requests.cpu=200m");
-            await MustRunAsync("0.1.0");
+            await MustRunAsync("0.2.0");
             MustInstallIntoAReplacedDirectory(lab.Kubelets[1]);
         }
 

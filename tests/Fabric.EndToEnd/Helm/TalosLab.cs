@@ -41,7 +41,7 @@ public sealed class TalosLab : HelmLab
     {
         base.Load(runtime);
         runtime.Import(Shipped.OvsImage, "fabric-ovs:dev");
-        runtime.Tag("docker.io/library/fabric-ovs:dev", "registry.example/fabric-ovs:0.1.0");
+        runtime.Tag("docker.io/library/fabric-ovs:dev", "registry.example/fabric-ovs:0.2.0");
     }
 
     /// <summary>The input chain of Talos with the default action block, the kubelet's port, and the manual's rules.</summary>

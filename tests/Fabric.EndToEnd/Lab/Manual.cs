@@ -5,7 +5,7 @@ using Fabric.Lab;
 
 namespace Fabric.EndToEnd;
 
-/// <summary>Runs the manual's examples on a cluster, in a folder with the manifests and the chart. CONTRIBUTING.md has the conventions.</summary>
+/// <summary>Runs the manual's examples on a cluster, in a folder with the manifests and the chart. See docs/development/conventions.md.</summary>
 public sealed partial class Manual
 {
     private static readonly TimeSpan CommandTimeout = TimeSpan.FromMinutes(6);

@@ -10,9 +10,6 @@ internal static class Shipped
     /// <summary>The agent of an earlier release, where a shard or <c>make upgrade</c> has built it; null elsewhere.</summary>
     public static string? ReleasedAgent { get; } = Environment.GetEnvironmentVariable("RELEASED_AGENT");
 
-    /// <summary>Likewise an agent that can't read the newest format of journals. The last release may read it.</summary>
-    public static string? OlderFormatAgent { get; } = Environment.GetEnvironmentVariable("OLDER_FORMAT_AGENT");
-
     public static string Plugin { get; } = Path.Combine(LabCheckout.Out, "fabric-cni");
 
     public static string Tool { get; } = Path.Combine(LabCheckout.Out, "fabric");

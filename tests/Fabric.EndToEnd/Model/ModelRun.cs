@@ -25,9 +25,6 @@ internal sealed class ModelRun(RealCluster cluster) : IDisposable
     public async Task StepAsync(Operation operation)
     {
         var (before, after) = (Model, Model.After(operation));
-        // policy test takes an audited policy as an enforced one.
-        if (operation is DeletePolicy or PutPolicy { Policy.Mode: not PolicyMode.Audited })
-            await UntilNoneAsync("policy test predicts the result", () => ComparePredictionAsync(operation, before, after));
         ModelPrediction? prediction = null;
         await UntilNoneAsync("what-if predicts the result", async () =>
             (prediction = new ModelPrediction(before, operation, await cluster.WhatIfAsync(before, after), cluster.HasEverResolved))
@@ -71,21 +68,6 @@ internal sealed class ModelRun(RealCluster cluster) : IDisposable
         RestartSwitch => Model.UsesEgressIp(route) || cluster.IsUserspace && route.IsUdp,
         _ => false,
     };
-
-    private async Task<IEnumerable<string?>> ComparePredictionAsync(Operation operation, ClusterModel before, ClusterModel after)
-    {
-        if (await cluster.PredictCutsAsync(operation) is not { } cuts)
-            return ["it has no answer from all nodes"];
-        // It names a Service's connection by the endpoint, unless kube-proxy has masqueraded it.
-        return from route in _connections.Keys
-               where before.Allows(route, isNew: false)
-               let isCut = IsListed(route) || !route.IsExternal && IsListed(route with { Host = Host.Endpoint })
-               where isCut == after.Allows(route, isNew: false)
-               select $"{route} is wrongly {(isCut ? "listed" : "not listed")} as cut";
-
-        bool IsListed(Route route) => cluster.TargetOf(route) is var target
-            && cuts.Contains($"{cluster.SourceOf(route)} {target.Address} {(route.IsUdp ? "udp" : "tcp")}/{target.Port}");
-    }
 
     private async Task<IEnumerable<string?>> ConnectAsync(Visit visit)
     {

@@ -79,22 +79,6 @@ internal sealed class RealCluster(ModelLab lab) : IAsyncDisposable
         }
     }
 
-    /// <summary>The connections that <c>policy test</c> says an operation would cut, as "SOURCE TARGET PROTOCOL/PORT".</summary>
-    /// <returns>Null while the agent can't tell.</returns>
-    public async Task<HashSet<string>?> PredictCutsAsync(Operation operation)
-    {
-        using var client = AdminClient.Connect(lab.First.Options["admin-socket"]);
-        using var body = new StringContent(operation is PutPolicy put ? ModelManifests.Policy(put.Name, put.Policy) : "", Encoding.UTF8, "application/json");
-        using var response = await client.PostAsync($"/v1/policies/test{(operation is DeletePolicy deleted ? $"?delete={deleted.Name}" : "")}", body);
-        var answer = JsonNode.Parse(await response.Content.ReadAsStringAsync())!;
-        return answer["silent"] is JsonArray { Count: 0 }
-            ? [.. answer["cut"]!.AsArray().Where(IsOfCurrentPod).Select(cut => $"{cut!["sourceAddress"]} {cut["targetAddress"]} {cut["service"]}")]
-            : null;
-
-        // An earlier pod with the same name and address may have used other domain names, which the model does not remember.
-        bool IsOfCurrentPod(JsonNode? cut) => (bool)cut!["open"]! || (DateTimeOffset)cut["last"]! >= _createdAt.GetValueOrDefault($"{cut["source"]}");
-    }
-
     /// <summary>The answer of <c>what-if</c> for the change from one model's objects to the other's.</summary>
     public async Task<ToolRun> WhatIfAsync(ClusterModel before, ClusterModel after)
     {
@@ -110,7 +94,7 @@ internal sealed class RealCluster(ModelLab lab) : IAsyncDisposable
 
     public async Task<JsonNode> DiagnoseAsync(Route route) => (await FabricTool.RunAsync(_pods[route.Pod].Node,
         "why", $"{SourceOf(route)}", $"{TargetOf(route)}", "--proto", route.IsUdp ? "udp" : "tcp",
-        "--since", "1m", "-o", "json", "--no-confirm")).Json["diagnosis"]!;
+        "--since", "1m", "-o", "json")).Json["diagnosis"]!;
 
     public async Task<long> CountEventsAsync()
     {

@@ -105,7 +105,6 @@ public sealed class MonitoringTests(MonitoringLab lab) : IClassFixture<Monitorin
     }
 
     /// <summary>A node's full block is a fault only when the network has no other.</summary>
-    /// <remarks>Further blocks need a finalized cluster. The first IP pool has finalized this one.</remarks>
     private async Task FillVirtualNetworkAsync()
     {
         const string Alerts = """ALERTS{alertname="FabricPodAddressesLow",pool=~"small-.*"}""";

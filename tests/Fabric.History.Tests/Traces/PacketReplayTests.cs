@@ -42,10 +42,9 @@ public sealed class PacketReplayTests
 
             var verdicts = await cluster.ReplayAsync();
 
-            Assert.True(verdicts.First.IsAnswered, $"seed {seed}: {verdicts.First}");
-            Assert.False(verdicts.Last.IsAnswered, $"seed {seed}: {verdicts.Last}");
-            Assert.Equal(expected, verdicts.Flips.Select(CauseOf));
-            Assert.Same(verdicts.Flips[^1], verdicts.DecisiveFlip);
+            Assert.True(verdicts[0].Exchange.IsAnswered, $"seed {seed}: {verdicts[0].Exchange}");
+            Assert.False(verdicts[^1].Exchange.IsAnswered, $"seed {seed}: {verdicts[^1].Exchange}");
+            Assert.Equal(expected, CausesOfNewVerdicts(verdicts));
         }
     }
 
@@ -60,22 +59,8 @@ public sealed class PacketReplayTests
 
         var verdicts = await cluster.ReplayAsync();
 
-        Assert.Equal([first, last], verdicts.Flips.Select(CauseOf));
-        Assert.True(verdicts.Last.IsAnswered, verdicts.Last.ToString());
-    }
-
-    [Fact]
-    public async Task A_fault_that_was_repaired_on_detection_is_reported_as_transient()
-    {
-        await using var cluster = await TestCluster.MakeAsync(new Random(8));
-        var found = await cluster.ClientNode.DriftAsync(repaired: true, TestCluster.ForeignFlow);
-
-        var verdicts = await cluster.ReplayAsync();
-
-        var flip = Assert.Single(verdicts.Flips);
-        Assert.Equal((found, true, false), (CauseOf(flip), flip.WasTransient, flip.IsRecovery));
-        Assert.Null(verdicts.DecisiveFlip);
-        Assert.True(verdicts.Last.IsAnswered, verdicts.Last.ToString());
+        Assert.Equal([first, last], CausesOfNewVerdicts(verdicts));
+        Assert.True(verdicts[^1].Exchange.IsAnswered, verdicts[^1].Exchange.ToString());
     }
 
     [Fact]
@@ -90,11 +75,13 @@ public sealed class PacketReplayTests
         var verdicts = await cluster.ReplayAsync();
         var outcomes = await cluster.ListOutcomesAsync(TestCluster.ToServer, TestCluster.ToItself, TestCluster.ToServer);
 
-        Assert.Equal([first], verdicts.Flips.Where(flip => !flip.WasTransient).Select(CauseOf));
+        Assert.Equal([first], CausesOfNewVerdicts(verdicts));
         Assert.Equal([first, second], outcomes[TestCluster.ToServer].Skip(1).Select(outcome => CauseOf(outcome.Flip!)));
-        Assert.Equal(verdicts.Last.ToString(), outcomes[TestCluster.ToServer][^1].Exchange.ToString());
         Assert.Null(Assert.Single(outcomes[TestCluster.ToItself]).Flip);
     }
+
+    private static IEnumerable<Causation> CausesOfNewVerdicts(List<ReplayedOutcome> outcomes) =>
+        outcomes.Select(outcome => outcome.Flip).OfType<VerdictFlip>().Where(flip => flip.Before.IsAnswered != flip.After.IsAnswered).Select(CauseOf);
 
     /// <summary>The injected event: the cause of a flow change, or a drift event itself, which has no recorded cause.</summary>
     private static Causation CauseOf(VerdictFlip flip) =>
@@ -184,8 +171,7 @@ public sealed class PacketReplayTests
             _ => ServerNode.DriftAsync(repaired: false),
         };
 
-        public Task<VerdictHistory> ReplayAsync() =>
-            ReadAsync(histories => PacketReplay.BuildHistoryAsync(histories, ToServer, new EventBound(null, _began), default));
+        public async Task<List<ReplayedOutcome>> ReplayAsync() => (await ListOutcomesAsync(ToServer))[ToServer];
 
         public Task<Dictionary<PacketQuery, List<ReplayedOutcome>>> ListOutcomesAsync(params PacketQuery[] packets) =>
             ReadAsync(histories => PacketReplay.ListOutcomesAsync(histories, packets, _began, null, default));

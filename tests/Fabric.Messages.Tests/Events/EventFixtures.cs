@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using System.Text.Json;
 
 namespace Fabric.Messages.Tests;
 
@@ -8,6 +9,14 @@ internal static class EventFixtures
     public static SortedDictionary<string, string> OfNode { get; } = Find("Messages");
 
     public static SortedDictionary<string, string> OfCluster { get; } = Find("Cluster");
+
+    /// <summary>A node's event as a journal stores it.</summary>
+    public static (string Manifest, byte[] Payload) Stored(string name)
+    {
+        var first = name.Split('.')[0];
+        var dash = first.LastIndexOf('-');
+        return ($"{first[..dash]}/{first[(dash + 1)..]}", JsonSerializer.SerializeToUtf8Bytes(JsonElement.Parse(File.ReadAllBytes(OfNode[name]))));
+    }
 
     private static SortedDictionary<string, string> Find(string project, [CallerFilePath] string self = "")
     {

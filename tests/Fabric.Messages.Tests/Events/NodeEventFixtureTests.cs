@@ -15,32 +15,30 @@ public sealed class NodeEventFixtureTests
     [MemberData(nameof(Names))]
     public void A_fixture_decodes_to_its_event_and_encodes_to_the_same_json(string name)
     {
-        var stored = File.ReadAllText(EventFixtures.OfNode[name]);
-        Assert.True(NodeEvents.Catalog.TryDecode(ManifestOf(name), Encoding.UTF8.GetBytes(stored), out var decoded));
-        var sample = NodeEventSamples.All[name];
-        Assert.Equal(sample.GetType(), decoded.GetType());
-        var level = s_released.Contains(ManifestOf(name)) ? FormatLevel.First : NodeEvents.Catalog.Find(ManifestOf(name))!.Level;
-        var at = JsonNode.Parse(stored)!["hlc"] is { } hlc ? Hlc.Parse(hlc.GetValue<string>()) : default;
-        Assert.Equal(ManifestOf(name), NodeEvents.Catalog.ManifestOf(decoded, level));
-        AssertSameJson(stored, NodeEvents.Catalog.Encode(decoded, level, at));
-        AssertSameJson(stored, NodeEvents.Catalog.Encode(sample, level, at));
-        Assert.Equal(sample.Describe(), decoded.Describe());
+        var ((manifest, payload), sample, catalog) = (EventFixtures.Stored(name), NodeEventSamples.All[name], NodeEvents.Catalog);
+        var declaration = catalog.Find(manifest)!;
+
+        Assert.True(catalog.TryDecode(manifest, payload, out var decoded));
+
+        Assert.Equal((sample.GetType(), sample.Describe()), (decoded.GetType(), decoded.Describe()));
+        AssertSameJson(catalog.Encode(sample), catalog.Encode(decoded));
+        var isOnlyRead = declaration.IsSuperseded || catalog.Declarations.Any(d => d.Json.Type == sample.GetType() && d.Legacy?.Manifest == manifest);
+        Assert.Equal(isOnlyRead, catalog.ManifestOf(sample, declaration.Level) != manifest);
+        if (!isOnlyRead)
+            AssertSameJson(payload, catalog.Encode(sample, declaration.Level));
     }
 
     [Fact]
     public void Every_manifest_has_a_fixture()
     {
-        var missing = NodeEvents.Catalog.Manifests.Except(NodeEventSamples.All.Keys.Select(ManifestOf), StringComparer.Ordinal);
+        var missing = NodeEvents.Catalog.Manifests.Except(NodeEventSamples.All.Keys.Select(name => EventFixtures.Stored(name).Manifest));
         Assert.Empty(missing);
     }
 
     /// <summary>Until the upgrade is final, an agent can go back by one release and must read the journal that this version has written.</summary>
     [Fact]
     public void The_last_release_knows_every_manifest_that_is_written_before_the_upgrade_is_final() => Assert.Empty(
-        NodeEventSamples.All.Values
-            // A pool grows only after that.
-            .Where(e => e is not (PoolEvent.BlockAdded or PoolEvent.BlockRemoved))
-            .Select(e => NodeEvents.Catalog.ManifestOf(e, FormatLevel.First)).Except(s_released, StringComparer.Ordinal));
+        NodeEventSamples.All.Values.Select(e => NodeEvents.Catalog.ManifestOf(e, FormatLevel.OldestWritten)).Except(s_released, StringComparer.Ordinal));
 
     [Fact]
     public void The_catalogs_have_the_newest_level() =>
@@ -64,16 +62,9 @@ public sealed class NodeEventFixtureTests
         Assert.DoesNotContain("actions", Encoding.UTF8.GetString(NodeEvents.Catalog.Encode(e)), StringComparison.Ordinal);
     }
 
-    private static string ManifestOf(string name)
-    {
-        var first = name.Split('.')[0];
-        var dash = first.LastIndexOf('-');
-        return $"{first[..dash]}/{first[(dash + 1)..]}";
-    }
-
-    private static void AssertSameJson(string expected, byte[] actual) => Assert.True(
+    private static void AssertSameJson(byte[] expected, byte[] actual) => Assert.True(
         JsonNode.DeepEquals(JsonNode.Parse(expected), JsonNode.Parse(actual)),
-        $"expected {expected}\nbut it is {Encoding.UTF8.GetString(actual)}");
+        $"expected {Encoding.UTF8.GetString(expected)}\nbut it is {Encoding.UTF8.GetString(actual)}");
 
     private static string Folder([CallerFilePath] string here = "") =>
         Path.Combine(Path.GetDirectoryName(here)!, "..", "Fixtures");

@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using System.Text;
 using Fabric.Actors;
 using Fabric.Agent.CniServer;
@@ -28,11 +27,9 @@ public sealed class DeferredDelsTests : IDisposable
     private readonly List<string> _log = [];
     private readonly DeferredDels _dels;
     private Func<Task<CniResultFrame>> _answerDel = () => Task.FromResult(CniReply.Done);
-    private NodeState _state = NodeState.Initial;
-    private ImmutableArray<HostLink> _links = [];
 
     public DeferredDelsTests() => _dels = new DeferredDels(
-        _folder, Handle, _ => Task.FromResult(_links), () => s_correlation, [], () => _state, _time, new ListLogger<DeferredDels>(_log));
+        _folder, Handle, () => s_correlation, [], _time, new ListLogger<DeferredDels>(_log));
 
     public void Dispose()
     {
@@ -101,21 +98,6 @@ public sealed class DeferredDelsTests : IDisposable
         _answerDel = () => Task.FromResult(CniReply.Done);
         Assert.Equal(0, await AddAsync("a"));
         Assert.Equal(["Del a fabric-cni", "Add b fabric-cni", "Del a fabric-cni", "Del a fabric-cni", "Add a fabric-cni"], _calls);
-    });
-
-    [Theory]
-    [InlineData(1, true, false)]
-    [InlineData(-1, true, true)]
-    [InlineData(1, false, true)]
-    public Task A_del_spares_an_interface_that_was_created_later(int secondsLater, bool linkExists, bool isCarriedOut) => OnLoopAsync(async () =>
-    {
-        Store("a");
-        var ready = new PortEvent.AttachmentReady(1, 7, default, 2, default, new OfPort(10), "", _time.GetUtcNow().AddSeconds(secondsLater));
-        _state = _state with { Ports = _state.Ports.Add(s_attached.Attachment, PortState.Absent.Apply(s_attached).Apply(ready)) };
-        _links = linkExists ? [new HostLink(s_attached.HostInterface, s_attached.Attachment, 7)] : [];
-        Start();
-        await UntilNoDelIsStoredAsync();
-        Assert.Equal(isCarriedOut ? 1 : 0, _calls.Count);
     });
 
     [Fact]

@@ -32,11 +32,8 @@ public sealed class CniErrorsTests
             "new pods can't be attached, and existing pods may have lost connectivity: bridge br-fabric is gone" },
         { "PoolExhausted", 100,
             "network pods has no free address left on this node, all 252 addresses of 10.244.1.0/24 are held; "
-            + "delete pods, or create a PodIPPool with overflow: true. "
-            + "In a virtual network, a node gets further address blocks only once the upgrade is final (fabric upgrade finalize)" },
+            + "delete pods, or create a PodIPPool with overflow: true" },
         { "PortFailed", 101, "port fab0 could not be created: No such device" },
-        { "ProtocolMismatch", 103,
-            "fabric-cni speaks protocol version 2 and the fabric agent version 1: install the binary that came with the running agent" },
         { "InterfaceExists", 104,
             "interface eth0 exists already in /run/netns/x and is not this attachment's; choose another CNI_IFNAME or remove it" },
         { "AttachedDifferently", 105, "c0ffee/eth0 is already attached, and its configuration has changed; DEL it, then ADD it again" },
@@ -64,7 +61,6 @@ public sealed class CniErrorsTests
         "NotAvailableAndImpaired" => CniErrors.NotAvailableAndImpaired("bridge br-fabric is gone", Id),
         "PoolExhausted" => CniErrors.PoolExhausted(Pods, "all 252 addresses of 10.244.1.0/24 are held", Id),
         "PortFailed" => CniErrors.PortFailed("fab0", "No such device", Id),
-        "ProtocolMismatch" => CniErrors.ProtocolMismatch(2, 1, Id),
         "InterfaceExists" => CniErrors.InterfaceExists(Attachment.IfName, "/run/netns/x", Id),
         "AttachedDifferently" => CniErrors.AttachedDifferently(Attachment, "its configuration has changed", Id),
         "AttachmentDiffers" => CniErrors.AttachmentDiffers(Attachment, ["address 10.0.0.2/24 is gone"], Id),
@@ -88,8 +84,8 @@ public sealed class CniErrorsTests
     }
 
     [Fact]
-    public void Every_code_is_in_the_table() =>
-        Assert.Equal(Enum.GetValues<CniErrorCode>().Select(c => (int)c).Order(), Table.Select(row => (int)row[1]).Distinct().Order());
+    public void Every_code_that_the_agent_sends_is_in_the_table() => Assert.Equal(
+        Enum.GetValues<CniErrorCode>().Except([CniErrorCode.ProtocolMismatch]).Select(c => (int)c).Order(), Table.Select(row => (int)row[1]).Distinct().Order());
 
     [Fact]
     public void A_delegates_error_keeps_its_code_and_a_log_goes_to_the_details()

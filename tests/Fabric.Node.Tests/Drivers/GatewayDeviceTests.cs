@@ -97,23 +97,6 @@ public sealed class GatewayDeviceTests : IDisposable
         Assert.Equal("", _host.Ip("route", "show", "10.244.0.0/24"));
     }
 
-    [SkippableTheory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public void The_route_of_an_earlier_release_is_removed_and_the_route_it_replaced_is_restored(bool hasOthers)
-    {
-        Configure(s_request with { PodCidrs = [Cidr.Parse("10.244.3.0/24")] });
-        using var pod = hasOthers ? AddOthersPod() : null;
-        _host.Ip("route", "flush", "10.244.0.0/16");
-        _host.Ip("route", "add", "10.244.0.0/16", "via", "169.254.1.1", "dev", Gateway, "onlink", "src", "10.244.3.2");
-
-        Configure();
-
-        Assert.StartsWith(hasOthers ? "10.244.0.0/16 dev kbr0 proto kernel scope link src 10.244.0.1" : "10.244.0.0/16 via 169.254.1.1 dev fabt-gw proto static src 10.244.0.2",
-            Assert.Single(_host.Ip("route", "show", "10.244.0.0/16").Split('\n', StringSplitOptions.RemoveEmptyEntries)), StringComparison.Ordinal);
-        pod?.MustPing("10.244.0.1");
-    }
-
     [SkippableFact]
     public void Other_devices_keep_their_effective_sysctls()
     {

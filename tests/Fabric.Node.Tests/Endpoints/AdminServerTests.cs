@@ -163,7 +163,7 @@ public sealed class AdminServerTests
             [nowhere.StatusCode, posted.StatusCode, extra.StatusCode]);
         var error = JsonSerializer.Deserialize(await nowhere.Content.ReadAsStringAsync(), AdminJson.Default.AdminError)!;
         Assert.Equal("actors address-places addresses cidrs/add connections events flows ips journal journal/compact members mesh networks networks/create "
-            + "networks/delete nodes/drain nodes/remove nodes/undrain pod-index policies policies/test policy-peers ports requests services status "
+            + "networks/delete nodes/drain nodes/remove nodes/undrain pod-index policies policy-peers ports requests services status "
             + "upgrade/finalize verification what-if",
             string.Join(' ', error.Allowed.Select(path => path["/v1/".Length..])));
     }

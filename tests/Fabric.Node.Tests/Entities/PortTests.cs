@@ -48,7 +48,7 @@ public sealed class PortTests
         Assert.Empty(_port.Events(new Command.LearnMac(1, mac)));
         _port.When(Plumbed(1));
 
-        Assert.Equal([new PortEvent.MacChanged(mac) { Ready = _port.State.Ready }], _port.Events(new Command.LearnMac(1, mac)));
+        Assert.Equal([new PortEvent.MacChanged(mac)], _port.Events(new Command.LearnMac(1, mac)));
         Assert.Equal((mac, default), (_port.State.Request!.Mac, _port.State.Ready!.Mac));
         Assert.Empty(_port.Events(new Command.LearnMac(1, mac)));
         Assert.Empty(_port.Events(new Command.LearnMac(0, default)));

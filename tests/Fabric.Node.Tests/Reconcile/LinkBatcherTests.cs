@@ -12,7 +12,7 @@ public sealed class LinkBatcherTests
     public void A_batch_ends_when_the_requests_pause_or_after_a_limit(int gapMilliseconds, int requests, int batches, int maxWaitMilliseconds) =>
         SimulatedLoop.Run(async time =>
         {
-            var (links, waits) = (new LinkBatcher(time), new List<Task<(TimeSpan Joined, TimeSpan Released)>>());
+            var (links, waits) = (new LinkBatcher(time, () => false), new List<Task<(TimeSpan Joined, TimeSpan Released)>>());
             for (var i = 0; i < requests; i++)
             {
                 waits.Add(JoinAsync());

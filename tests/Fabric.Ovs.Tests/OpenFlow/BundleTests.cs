@@ -98,7 +98,7 @@ public sealed class BundleTests(OvsBridge bridge)
         var one = new Flow { Table = 1, Cookie = 0x1001, Match = Match.Any.Ip(), Actions = [FlowAction.Output(1)] };
         var two = new Flow { Table = 2, Cookie = 0x1002, Match = Match.Any.Tcp(), Actions = [FlowAction.Output(2)] };
         await connection.ApplyBundleAsync([FlowMod.Add(one), FlowMod.Add(two)]);
-        await connection.ApplyAsync([FlowMod.ModifyStrict(one with { Actions = [FlowAction.Output(7)] })]);
+        await connection.ApplyAsync([FlowMod.Add(one with { Actions = [FlowAction.Output(7)] })]);
         one = one with { Actions = [FlowAction.Output(7)] };
 
         Assert.Equal([one], await connection.DumpFlowsAsync(new FlowFilter { Cookie = 1, CookieMask = 1 }));
@@ -130,17 +130,11 @@ public sealed class BundleTests(OvsBridge bridge)
     }
 
     [SkippableFact]
-    public async Task Ports_features_and_statistics_are_read()
+    public async Task Statistics_are_read()
     {
         await using var connection = await EmptyAsync();
-        Assert.Equal(254, connection.Features.Tables);
-        var local = Assert.Single(await connection.DumpPortsAsync());
-        Assert.Equal(OfPort.Local, local.Port);
-        Assert.Equal("fabtof0", local.Name);
-        Assert.Equal(connection.Features.DatapathId & 0xffff_ffff_ffff, local.Address.Value);
         await connection.ApplyAsync([Good(1)]);
         Assert.Equal(0UL, Assert.Single(await connection.DumpStatisticsAsync()).Packets);
-        await connection.EchoAsync();
     }
 
     [SkippableFact]

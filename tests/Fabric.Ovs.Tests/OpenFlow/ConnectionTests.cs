@@ -79,14 +79,11 @@ public sealed class ConnectionTests
     {
         await using var fake = new FakeSwitch();
         await using var connection = await fake.AcceptAsync();
-        var dump = connection.DumpPortsAsync();
+        var dump = connection.DumpGroupsAsync();
         var request = await fake.ReadAsync();
-        byte[] Port(byte number) =>
-            [0, 0, 0, number, 0, 40, 0, 0, 2, 0, 0, 0, 0, number, 0, 0, 0x70, number, .. new byte[14], .. new byte[8]];
-        byte[] Part(byte more, byte number) =>
-            [6, 19, 0, 56, .. request.AsSpan(4, 4), 0, 13, 0, more, 0, 0, 0, 0, .. Port(number)];
-        await fake.SendAsync([.. Part(1, 0x31), .. Part(1, 0x32), .. Part(0, 0x33)]);
-        Assert.Equal(["p1", "p2", "p3"], (await dump.WaitAsync(Deadline)).Select(port => port.Name));
+        byte[] Part(byte more, byte group) => [6, 19, 0, 32, .. request.AsSpan(4, 4), 0, 7, 0, more, 0, 0, 0, 0, 0, 16, 0, 0, 0, 0, 0, group, .. new byte[8]];
+        await fake.SendAsync([.. Part(1, 1), .. Part(1, 2), .. Part(0, 3)]);
+        Assert.Equal([1u, 2u, 3u], (await dump.WaitAsync(Deadline)).Select(group => group.Id));
     }
 
     [Fact]

@@ -42,7 +42,7 @@ public sealed class FlowParseTests
                 for (var i = 0; i < 50; i++)
                 {
                     var other = match.With(field, Number(random) & all, Number(random) & all | 1);
-                    Assert.Equal(other, Match.Parse(other.ToString()));
+                    Assert.Equal(other, Flow.Parse($"{other} actions=drop").Match);
                 }
             }
         }

@@ -139,7 +139,7 @@ internal static class GoldenFlows
             [SetField(OxmField.NdTarget, V6), SetField(OxmField.NdTll, Mac)],
             "icmp6,icmp_type=136,icmp_code=0 actions=set_field:fd00::1:2->nd_target," +
             "set_field:0a:58:00:00:00:01->nd_tll"),
-        (Match.Any.CtState(CtStates.Trk, CtStates.Inv).Tcp(), [ResubmitCt(6)],
+        (Match.Any.CtState(CtStates.Trk, CtStates.Inv).Tcp(), [new ResubmitAction(OfPort.InPort, 6, true)],
             "ct_state=-inv+trk,tcp actions=resubmit(,6,ct)"),
         (Match.Any.Tcp(),
             [new LearnAction(60, LearnedPart.Match(OxmField.EthType, 0x800), LearnedPart.Match(OxmField.Registers[8]), LearnedPart.Match(OxmField.IpSrc),

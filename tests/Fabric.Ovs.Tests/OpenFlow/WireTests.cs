@@ -36,7 +36,6 @@ public sealed class WireTests(OvsBridge bridge)
         MessageWriter.HeaderOnly(w, MessageType.EchoRequest, 2);
         MessageWriter.FeaturesRequest(w, 3);
         MessageWriter.FlowMod(w, FlowMod.Add(flow), 4);
-        MessageWriter.FlowMod(w, FlowMod.ModifyStrict(flow), 5);
         MessageWriter.FlowMod(w, FlowMod.DeleteStrict(flow.Key), 6);
         MessageWriter.FlowMod(w, FlowMod.Delete(3, Match.Any.Ip(), 0xab, 0xff), 7);
         MessageWriter.HeaderOnly(w, MessageType.BarrierRequest, 8);
@@ -46,7 +45,6 @@ public sealed class WireTests(OvsBridge bridge)
         MessageWriter.Bundle(w, BundleControl.CommitRequest, 9, 12);
         MessageWriter.Bundle(w, BundleControl.DiscardRequest, 9, 13);
         MessageWriter.FlowDescRequest(w, new FlowFilter { Table = 3, Cookie = 0xab, CookieMask = 0xff }, 14);
-        MessageWriter.PortDescRequest(w, 15);
         MessageWriter.CtFlushZone(w, 5, 16);
         MessageWriter.CtFlush(w, new CtFlush
         {
@@ -67,7 +65,6 @@ public sealed class WireTests(OvsBridge bridge)
             "OFPT_ECHO_REQUEST (OF1.5) (xid=0x2): 0 bytes of payload",
             "OFPT_FEATURES_REQUEST (OF1.5) (xid=0x3):",
             "OFPT_FLOW_MOD (OF1.5) (xid=0x4): ADD table:3 priority=7,tcp,tp_dst=80 cookie:0xab actions=output:1",
-            "OFPT_FLOW_MOD (OF1.5) (xid=0x5): MOD_STRICT table:3 priority=7,tcp,tp_dst=80 actions=output:1",
             "OFPT_FLOW_MOD (OF1.5) (xid=0x6): DEL_STRICT table:3 priority=7,tcp,tp_dst=80 actions=drop",
             "OFPT_FLOW_MOD (OF1.5) (xid=0x7): DEL table:3 ip cookie:0xab/0xff actions=drop",
             "OFPT_BARRIER_REQUEST (OF1.5) (xid=0x8):",
@@ -78,7 +75,6 @@ public sealed class WireTests(OvsBridge bridge)
             "OFPT_BUNDLE_CONTROL (OF1.5) (xid=0xc):", " bundle_id=0x9 type=COMMIT_REQUEST flags=atomic ordered",
             "OFPT_BUNDLE_CONTROL (OF1.5) (xid=0xd):", " bundle_id=0x9 type=DISCARD_REQUEST flags=atomic ordered",
             "OFPST_FLOW request (OF1.5) (xid=0xe): table=3",
-            "OFPST_PORT_DESC request (OF1.5) (xid=0xf): port=ANY",
             "NXT_CT_FLUSH_ZONE (OF1.5) (xid=0x10): zone_id=5",
             "NXT_CT_FLUSH (OF1.5) (xid=0x11): zone=5 " +
                 "'ct_nw_src=10.0.0.1,ct_nw_dst=10.0.0.2,ct_tp_src=53,ct_tp_dst=0,ct_nw_proto=17' " +

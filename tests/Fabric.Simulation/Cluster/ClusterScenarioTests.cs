@@ -150,7 +150,7 @@ public sealed class ClusterScenarioTests
             Add(run, cluster, 1, "there/eth0");
             foreach (var machine in cluster.Machines)
             {
-                run.Check(cluster.Machines.All(m => m.Disk.Level == FormatLevel.First), "nothing is final before the last one is upgraded");
+                run.Check(cluster.Machines.All(m => m.Disk.Level == FormatLevel.OldestWritten), "nothing is final before the last one is upgraded");
                 machine.Streams = cluster.Newest;
                 machine.CrashAgent(TimeSpan.FromSeconds(1));
                 run.Loop.RunFor(TimeSpan.FromSeconds(15));

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
 using Fabric.Cluster;
+using Fabric.Contracts;
 using Fabric.Messages;
 
 namespace Fabric.Simulation;
@@ -50,7 +51,7 @@ internal sealed record ClusterShape
         return new ClusterShape
         {
             ClusterCidrs = run.Random.Chance(0.7) ? [v4] : [v4, Cidr.Parse($"2001:db8::/{64 - bits}")],
-            OldStreams = rules with { Catalog = ClusterEvents.Catalog.UpToLevel(FormatLevel.First) },
+            OldStreams = rules with { Catalog = ClusterEvents.Catalog.Released() },
             NewStreams = rules with { Catalog = NextVersion },
             SnapshotEvery = run.Random.Pick([2, 10, HostOptions.DefaultSnapshotEvery]),
             LeaseDuration = TimeSpan.FromSeconds(run.Random.Pick([4, 10])),

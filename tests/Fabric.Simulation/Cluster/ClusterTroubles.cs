@@ -170,7 +170,7 @@ internal sealed class ClusterTroubles
     /// <summary>The last release refuses a journal in which newer forms are allowed.</summary>
     private void GoBack(SimulatedMachine machine)
     {
-        if (!ReferenceEquals(machine.Streams, _cluster.Newest) || machine.Disk.Level > FormatLevel.First)
+        if (!ReferenceEquals(machine.Streams, _cluster.Newest) || machine.Disk.Level > FormatLevel.OldestWritten)
             return;
         _run.Loop.Note($"{machine.Spec.Name} goes back to the last version");
         machine.Streams = _cluster.Shape.OldStreams;

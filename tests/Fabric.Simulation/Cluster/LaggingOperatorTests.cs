@@ -28,14 +28,14 @@ public sealed class LaggingOperatorTests
                     run.Check(outcome is OperationOutcome.Done, $"drained {isDrained}, but {outcome}");
                 }
                 await foreach (var e in store.ReadAsync(Membership.Id("fabric"), 1, CancellationToken.None))
-                    run.Check(ClusterEvents.Catalog.UpToLevel(FormatLevel.First).Manifests.Contains(e.Manifest), $"{Old} knows {e.Manifest}");
+                    run.Check(ClusterEvents.Catalog.Released().Manifests.Contains(e.Manifest), $"{Old} knows {e.Manifest}");
             });
             run.Check(run.Loop.RunUntil(() => ended.IsCompleted, TimeSpan.FromMinutes(1)), "the operator is answered");
         });
 
     private static async Task JoinAsync(IClusterStore store, TimeProvider time)
     {
-        var lease = new NodeLeaseRecord(Old, "uid-old", 1, [], [], "1.0.0", FormatLevel.First, NodeLeaseState.Up);
+        var lease = new NodeLeaseRecord(Old, "uid-old", 1, [], [], "1.0.0", FormatLevel.OldestWritten, NodeLeaseState.Up);
         await ClusterActors.Start(store, time, Old.Value, cluster: "fabric").Membership.AskAsync(
             new Membership.Command.Observe([new LeaseObservation(lease, LeaseLiveness.Live)]), CancellationToken.None);
     }

@@ -110,7 +110,7 @@ public sealed class NetworkAdmissionTests
     });
 
     [Fact]
-    public void A_network_of_the_last_release_keeps_the_namespaces_that_used_it_and_admits_no_others() => Play(world =>
+    public void A_network_of_the_last_release_keeps_the_namespaces_that_used_it_and_admits_no_others() => PlayUpgraded(world =>
     {
         CreateAsLastRelease(world);
         PutNetwork(world, "", "subnets: [{cidr: 10.9.0.0/24}]");
@@ -192,6 +192,20 @@ public sealed class NetworkAdmissionTests
         var answer = JsonNode.Parse(result!.Stdout.Span)!;
         return result.ExitCode == 0 ? null : $"{answer["code"]}: {answer["msg"]}";
     }
+
+    /// <summary>Plays in a cluster that the last release has founded, and whose upgrade is not final.</summary>
+    private static void PlayUpgraded(Action<PoolWorld> scenario, [CallerMemberName] string test = "") => Seeds.Run(test, 1, run =>
+    {
+        var world = new PoolWorld(run, oldVersions: 3);
+        foreach (var machine in world.Cluster.Machines)
+        {
+            machine.Streams = world.Cluster.Newest;
+            machine.CrashAgent(TimeSpan.FromSeconds(1));
+            world.Pass(30);
+        }
+
+        scenario(world);
+    });
 
     private static void Play(Action<PoolWorld> scenario, [CallerMemberName] string test = "") => Seeds.Run(test, 1, run => scenario(new PoolWorld(run)));
 }

@@ -24,9 +24,6 @@ public sealed class PodBurstTests
     [Fact]
     public void Their_links_are_created_together() => Run(node =>
     {
-        // The pods' addresses are journalled one after another. That must take less than the gap that ends a batch.
-        node.Run.Loop.TimerLateness = TimeSpan.Zero;
-        node.Machine.DiskFaults = new DiskFaults { SlowestCall = TimeSpan.FromMilliseconds(1) };
         var (began, created) = (node.Run.Loop.Now, new HashSet<TimeSpan>());
         node.Machine.Kernel.LinkDelay = _ =>
         {
@@ -38,8 +35,8 @@ public sealed class PodBurstTests
 
         node.Until(() => adds.TrueForAll(add => add.IsCompleted), "all ADDs are answered");
         Assert.All(adds, add => Assert.True(add.Result));
-        // The first link may be requested before the other pods have arrived, and the slowest pod may miss the batch.
-        Assert.InRange(created.Count, 1, 3);
+        // The first link may be requested before the other pods have arrived.
+        Assert.InRange(created.Count, 1, 2);
     });
 
     [Fact]

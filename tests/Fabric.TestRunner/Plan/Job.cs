@@ -74,7 +74,6 @@ internal enum Needs
     Images = 32,
     Package = 64,
     ReleasedAgent = 128,
-    OlderFormatAgent = 256,
     Arm64 = 512,
     Emulator = 1024,
     Browser = 2048,

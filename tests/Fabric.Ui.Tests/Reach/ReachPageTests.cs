@@ -36,15 +36,10 @@ public sealed class ReachPageTests : BunitContext, IAsyncLifetime
 
         page.WaitForAssertion(() =>
         {
-            Assert.NotEmpty(page.FindAll(".flips li"));
-            Assert.Equal(
-                [
-                    "✗ No – dropped on node-b: no rule of NetworkPolicy default/db allows it",
-                    "NetworkPolicy default/db changed", "→ add a separate rule for only tcp/5432",
-                ],
-                [Text(page.Find(".verdict h2")), Text(Fact(page, "Because")).Split(':')[0], Text(Fact(page, "What to do")).Split(" from ")[0]]);
-            Assert.Contains("✗ fails", page.Find(".flips li").TextContent, StringComparison.Ordinal);
-            Assert.Equal("/policies", new Uri(new Uri("http://page"), page.Find(".verdict h2 a").GetAttribute("href")).AbsolutePath);
+            Assert.Matches("^✗ .* since .*NetworkPolicy default/db denies it", Text(page.Find(".answer")));
+            Assert.Contains("NetworkPolicy default/db changed", Text(page.Find(".causes")), StringComparison.Ordinal);
+            Assert.StartsWith("Add a separate rule for only tcp/5432", Text(page.Find(".remedy")), StringComparison.Ordinal);
+            Assert.Contains(page.FindAll(".answer a"), link => link.GetAttribute("href")!.Contains("policies", StringComparison.Ordinal));
         });
     }
 
@@ -53,24 +48,23 @@ public sealed class ReachPageTests : BunitContext, IAsyncLifetime
     {
         State.SelectMoment(_outage.LastAllowedAt);
         var page = Ask("5432");
-        page.WaitForAssertion(() => Assert.StartsWith("✓ Yes", Text(page.Find(".verdict h2")), StringComparison.Ordinal));
+        page.WaitForAssertion(() => Assert.StartsWith("?", Text(page.Find(".answer")), StringComparison.Ordinal));
 
         State.SelectMoment(_outage.FirstDeniedAt);
 
-        page.WaitForAssertion(() => Assert.StartsWith("✗ No", Text(page.Find(".verdict h2")), StringComparison.Ordinal));
+        page.WaitForAssertion(() => Assert.StartsWith("✗", Text(page.Find(".answer")), StringComparison.Ordinal));
     }
 
     [Fact]
-    public void Two_pods_without_a_port_are_answered_for_a_ping_throughout()
+    public void Two_pods_without_a_port_are_answered_for_a_ping()
     {
         var page = Ask(null);
 
-        page.WaitForAssertion(() => Assert.Contains("ping", Fact(page, "Packet").TextContent, StringComparison.Ordinal));
         page.WaitForAssertion(() => Assert.Contains("(ping)", page.Find(".answer").TextContent, StringComparison.Ordinal));
     }
 
     [Fact]
-    public async Task An_answer_about_recorded_TCP_connections_has_no_ping_beside_it()
+    public async Task Without_a_port_the_answer_is_about_the_recorded_connections()
     {
         var clock = new WrittenClock();
         await using var node = await WrittenNode.MakeAsync(1, clock);
@@ -87,9 +81,7 @@ public sealed class ReachPageTests : BunitContext, IAsyncLifetime
         var page = context.Render<ReachPage>();
 
         page.WaitForAssertion(() => Assert.Contains("(tcp/5432)", page.Find(".answer").TextContent, StringComparison.Ordinal));
-        page.WaitForAssertion(() => Assert.Empty(page.FindAll("progress")));
         Assert.Equal("", page.Find(".reach-asked select").GetAttribute("value"));
-        Assert.Empty(page.FindAll(".verdict"));
     }
 
     [Fact]
@@ -99,11 +91,10 @@ public sealed class ReachPageTests : BunitContext, IAsyncLifetime
 
         var page = Render<ReachPage>();
 
-        page.WaitForAssertion(() => Assert.Contains("when it existed", Fact(page, "What to do").TextContent, StringComparison.Ordinal));
+        page.WaitForAssertion(() => Assert.Contains("default/gone", page.Find("[role=alert]").TextContent, StringComparison.Ordinal));
     }
 
     [Theory]
-    [InlineData("web", "tcp", "From 'web' is neither a pod, as in")]
     [InlineData("default/web", "99", "'99' is not a supported protocol")]
     [InlineData("default/web", "<b>", "'<b>' is not a supported protocol")]
     public void Invalid_packet_parameters_show_the_CLI_error(string from, string protocol, string error)
@@ -148,9 +139,6 @@ public sealed class ReachPageTests : BunitContext, IAsyncLifetime
         State.Set((ReachQuery.FromParameter, PolicyOutage.Client), (ReachQuery.ToParameter, PolicyOutage.Server), (ReachQuery.PortParameter, port));
         return Render<ReachPage>();
     }
-
-    private static IElement Fact(IRenderedComponent<ReachPage> page, string name) =>
-        page.FindAll(".verdict dt").First(t => t.TextContent == name).NextElementSibling!;
 
     private static string Text(IElement element) => string.Join(' ', element.TextContent.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries));
 }

@@ -44,11 +44,13 @@ internal static class JournalFile
             connection.Execute("PRAGMA journal_mode = WAL");
             connection.Execute("PRAGMA synchronous = NORMAL");
             connection.Execute("PRAGMA wal_autocheckpoint = 0");
-            StreamTables.CreateIfNew(connection, ApplicationId, FormatLevel.First, [TextTable]);
+            StreamTables.CreateIfNew(connection, ApplicationId, FormatLevel.OldestWritten, [TextTable]);
             CheckFormat(connection);
             CheckLength(connection, mayBeTruncated);
             CheckIndexes(connection);
             connection.Execute(ObjectIndex);
+            if (LevelOf(connection) < FormatLevel.OldestWritten)
+                SetLevel(connection, FormatLevel.OldestWritten);
             return connection;
         }
         catch

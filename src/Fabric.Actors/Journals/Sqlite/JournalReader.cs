@@ -130,8 +130,6 @@ internal sealed partial class JournalReader : IDisposable
         return found;
     }
 
-    public string Check() => _connection.QueryText("PRAGMA quick_check(1)");
-
     public void Dispose() => _connection.Dispose();
 
     /// <summary>A number that changes with every commit of another connection (sqlite.org/pragma.html#pragma_data_version).</summary>

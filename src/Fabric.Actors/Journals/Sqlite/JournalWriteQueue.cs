@@ -41,8 +41,6 @@ internal sealed class JournalWriteQueue : IDisposable
 
     public JournalWriter Writer { get; }
 
-    public JournalException? CheckpointFailure => _checkpointer.Failure;
-
     public ValueTask<AppendOutcome> AppendAsync(Append append)
     {
         if (append.Durability == Durability.Process && !_isContended && Volatile.Read(ref _waiting) == 0 && _gate.TryEnter())

@@ -18,7 +18,6 @@ internal sealed unsafe class LogCheckpointer : IDisposable
     private readonly Thread _thread;
     private int _startAt = StartFrames;
     private volatile bool _stopping;
-    private volatile JournalException? _failure;
 
     public LogCheckpointer(SqliteConnection connection, Lock gate)
     {
@@ -27,9 +26,6 @@ internal sealed unsafe class LogCheckpointer : IDisposable
         _thread = new Thread(Run) { IsBackground = true, Name = "journal checkpoint" };
         _thread.Start();
     }
-
-    /// <summary>Why the last checkpoint failed; null after one that succeeded. The log grows meanwhile, and nothing is lost.</summary>
-    public JournalException? Failure => _failure;
 
     /// <summary>Called after each commit with the number of frames in the log.</summary>
     public void OnCommitted(int framesInLog)
@@ -59,11 +55,10 @@ internal sealed unsafe class LogCheckpointer : IDisposable
             try
             {
                 Checkpoint();
-                _failure = null;
             }
-            catch (JournalException e)
+            catch (JournalException)
             {
-                _failure = e;
+                // Nothing is lost. The log grows until a checkpoint succeeds.
             }
         }
     }

@@ -62,9 +62,6 @@ public sealed partial class SqliteNodeJournal
         return ValueTask.CompletedTask;
     }
 
-    /// <summary>Reads every page and index, and returns the first fault or "ok" (PRAGMA quick_check). It takes seconds for a large file.</summary>
-    public ValueTask<string> CheckAsync(CancellationToken cancellationToken) => ReadInline(r => r.Check(), cancellationToken);
-
     /// <inheritdoc/>
     /// <remarks>Besides checksums, it checks that no event is missing between two others, and that the newest one is there.</remarks>
     public async IAsyncEnumerable<EventEnvelope> ReadAsync(

@@ -26,9 +26,6 @@ public sealed partial class SqliteNodeJournal : INodeJournal
 
     public int Level => _writes?.Writer.Level ?? Read(r => r.Level);
 
-    /// <summary>Why the last WAL checkpoint failed; null if it succeeded. No data is lost, but the WAL grows.</summary>
-    public JournalException? CheckpointFailure => _writes?.CheckpointFailure;
-
     /// <summary>Opens the journal for writing, and creates the file if it is missing.</summary>
     /// <exception cref="JournalException">
     /// Not transient: the file is truncated, damaged, not a journal, or of a newer format, and the message says what was found. Set it aside with its

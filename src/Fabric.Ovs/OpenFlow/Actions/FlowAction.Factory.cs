@@ -76,12 +76,6 @@ public abstract partial record FlowAction
     /// <summary>Looks the packet up in another table, then continues with the next action.</summary>
     public static FlowAction Resubmit(byte table) => new ResubmitAction(OfPort.InPort, table, false);
 
-    /// <summary>
-    /// Searches another table, matching on the original tuple of the packet's connection; the flow must match IP and
-    /// a valid ct_state.
-    /// </summary>
-    public static FlowAction ResubmitCt(byte table) => new ResubmitAction(OfPort.InPort, table, true);
-
     /// <summary>Continues in a later table; must be the last action.</summary>
     public static FlowAction GotoTable(byte table) => new GotoTableAction(table);
 

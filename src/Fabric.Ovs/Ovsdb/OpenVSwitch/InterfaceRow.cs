@@ -13,14 +13,11 @@ namespace Fabric.Ovs.Ovsdb.OpenVSwitch;
 /// </param>
 /// <param name="OfPortRequest"><c>ofport_request</c>: keeps the number across a restart of ovs-vswitchd.</param>
 /// <param name="Error"><c>error</c>: why the device could not be set up; null when nothing went wrong.</param>
-/// <param name="LinkState">True for up, false for down, null when unknown.</param>
 /// <param name="MacInUse"><c>mac_in_use</c>; null when there is no device.</param>
 /// <param name="Mtu"><c>mtu</c> in bytes; null when unknown, as for tunnels.</param>
 /// <param name="MtuRequest"><c>mtu_request</c> in bytes.</param>
 /// <param name="ExternalIds"><c>external_ids</c></param>
-/// <param name="OtherConfig"><c>other_config</c></param>
 /// <param name="Bfd"><c>bfd</c>: enable and the intervals of bidirectional forwarding detection (RFC 5880).</param>
-/// <param name="BfdStatus"><c>bfd_status</c>, such as state and diagnostic; empty where BFD is not enabled.</param>
 public sealed record InterfaceRow(
     Guid Uuid,
     string Name,
@@ -29,14 +26,11 @@ public sealed record InterfaceRow(
     long? OfPort,
     long? OfPortRequest,
     string? Error,
-    bool? LinkState,
     string? MacInUse,
     long? Mtu,
     long? MtuRequest,
     ImmutableSortedDictionary<string, string> ExternalIds,
-    ImmutableSortedDictionary<string, string> OtherConfig,
-    ImmutableSortedDictionary<string, string> Bfd,
-    ImmutableSortedDictionary<string, string> BfdStatus)
+    ImmutableSortedDictionary<string, string> Bfd)
 {
     internal const string Table = "Interface";
 
@@ -61,12 +55,9 @@ public sealed record InterfaceRow(
         row["ofport"].Number,
         row["ofport_request"].Number,
         row["error"].Text,
-        row["link_state"].Text is { } state ? state == "up" : null,
         row["mac_in_use"].Text,
         row["mtu"].Number,
         row["mtu_request"].Number,
         row["external_ids"].ToTextMap(),
-        row["other_config"].ToTextMap(),
-        row["bfd"].ToTextMap(),
-        row["bfd_status"].ToTextMap());
+        row["bfd"].ToTextMap());
 }

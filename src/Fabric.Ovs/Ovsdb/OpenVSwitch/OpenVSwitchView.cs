@@ -9,7 +9,7 @@ public sealed class OpenVSwitchView
     public OpenVSwitchView(OvsdbSnapshot snapshot)
     {
         Root = snapshot[OpenVSwitchRow.Table] is { Count: > 0 } roots
-            ? OpenVSwitchRow.From(roots.First().Key, roots.First().Value)
+            ? OpenVSwitchRow.From(roots.First().Value)
             : null;
         Bridges = ByName(snapshot[BridgeRow.Table], BridgeRow.From, row => row.Name);
         Ports = ByName(snapshot[PortRow.Table], PortRow.From, row => row.Name);

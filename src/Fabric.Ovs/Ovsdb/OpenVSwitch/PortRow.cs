@@ -8,14 +8,12 @@ namespace Fabric.Ovs.Ovsdb.OpenVSwitch;
 /// <param name="Interfaces">The interfaces' rows: one, unless the port is a bond.</param>
 /// <param name="Vlans">The Port's VLAN configuration.</param>
 /// <param name="ExternalIds"><c>external_ids</c></param>
-/// <param name="OtherConfig"><c>other_config</c></param>
 public sealed record PortRow(
     Guid Uuid,
     string Name,
     ImmutableArray<Guid> Interfaces,
     PortVlans Vlans,
-    ImmutableSortedDictionary<string, string> ExternalIds,
-    ImmutableSortedDictionary<string, string> OtherConfig)
+    ImmutableSortedDictionary<string, string> ExternalIds)
 {
     /// <summary><c>tag</c>: the VLAN of an access port; null for none.</summary>
     public long? Tag => Vlans.Tag;
@@ -30,6 +28,5 @@ public sealed record PortRow(
         row["name"].Text ?? "",
         row["interfaces"].ToUuids(),
         PortVlans.From(row),
-        row["external_ids"].ToTextMap(),
-        row["other_config"].ToTextMap());
+        row["external_ids"].ToTextMap());
 }

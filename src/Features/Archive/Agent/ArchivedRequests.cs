@@ -12,7 +12,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.Archive.Agent;
 
-/// <summary>Gives <c>fabric what-if</c> and <c>fabric policy test</c> the connections of dead and deleted nodes.</summary>
+/// <summary>Gives <c>fabric what-if</c> the connections of dead and deleted nodes.</summary>
 internal sealed class ArchivedRequests(ServerConnection server, TimeProvider time, ILogger<ArchivedRequests> log) : IArchivedRequests, ISegmentSource
 {
     /// <summary>The timeout for reading all archived nodes. The result lists the nodes that were not read.</summary>

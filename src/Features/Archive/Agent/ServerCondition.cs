@@ -13,7 +13,7 @@ internal sealed record ServerCondition(NodeCondition Condition)
     /// <exception cref="JsonException">The answer is invalid.</exception>
     public static ServerCondition? Parse(byte[] receipt)
     {
-        if (receipt.Length == 0 || JsonSerializer.Deserialize(receipt, ArchiveJson.Default.UploadReceipt) is not { Faults: var faults })
+        if (JsonSerializer.Deserialize(receipt, ArchiveJson.Default.UploadReceipt) is not { Faults: var faults })
             return null;
         if (faults.IsEmpty)
             return new(new NodeCondition(ArchiveFeature.ServerCondition, IsTrue: true, "Healthy", "the history server keeps its limits"));

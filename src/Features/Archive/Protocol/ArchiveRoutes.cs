@@ -31,7 +31,7 @@ public static class ArchiveRoutes
 /// <param name="AcceptsSince">The retention limit: older data would be deleted immediately.</param>
 public sealed record UploadPosition(SegmentHeader? Last, DateTimeOffset AcceptsSince);
 
-/// <summary>The server's answer to an upload. Earlier versions send none.</summary>
+/// <summary>The server's answer to an upload.</summary>
 /// <param name="Faults">The server's own problems, which the agents report because the server has no status of its own.</param>
 public sealed record UploadReceipt(ImmutableArray<ServerFault> Faults);
 

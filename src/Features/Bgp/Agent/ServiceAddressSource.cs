@@ -58,18 +58,18 @@ internal sealed class ServiceAddressSource(ServiceWatches watches, NodeOptions o
 
     // Most endpoint changes leave the summaries equal, so that no new BGP plan is computed.
     private readonly SharedInformer<EndpointSliceObject, SliceSummary> _slices = new(watches.Slices, slice => SliceSummary.Of(slice, options.NodeName));
-    private readonly AsyncSignal _needed = new();
+    private readonly ChangeSignal _needed = new();
 
     /// <returns>Null until all have been read.</returns>
     public ServiceAddresses? Read()
     {
-        _needed.Set();
+        _needed.Raise();
         return _services.HasSynced && _slices.HasSynced ? new ServiceAddresses(_services.Objects, _slices.Objects) : null;
     }
 
     public async Task RunAsync(Action changed, CancellationToken cancellationToken)
     {
-        await _needed.WaitAsync(cancellationToken);
+        await _needed.NextAsync(cancellationToken);
         await TaskGroup.RunAsync(token =>
             [_services.Changed.SubscribeAsync(changed, token), _slices.Changed.SubscribeAsync(changed, token),
                 _services.RunAsync(token), _slices.RunAsync(token)],

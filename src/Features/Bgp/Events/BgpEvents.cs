@@ -8,6 +8,6 @@ internal sealed class BgpEvents : FeatureEvents
     public override string StreamKind => BgpEvent.StreamKind;
 
     public override void AddNodeEvents(EventCatalog.Builder events) => events
-        .AddObserved("bgp-session-changed/1", BgpJson.Default.BgpSessionChanged, level: 3)
-        .AddObserved("bgp-routes-changed/1", BgpJson.Default.BgpRoutesChanged, level: 3);
+        .AddObserved("bgp-session-changed/1", BgpJson.Default.BgpSessionChanged)
+        .AddObserved("bgp-routes-changed/1", BgpJson.Default.BgpRoutesChanged);
 }

@@ -64,8 +64,8 @@ internal sealed class CaptureEvents : FeatureEvents
     public override string StreamKind => CaptureEvent.StreamKind;
 
     public override void AddNodeEvents(EventCatalog.Builder events) => events
-        .AddObserved("capture-started/1", CaptureEventJson.Default.CaptureStarted, level: 5)
-        .AddObserved("capture-ended/1", CaptureEventJson.Default.CaptureEnded, level: 5);
+        .AddObserved("capture-started/1", CaptureEventJson.Default.CaptureStarted)
+        .AddObserved("capture-ended/1", CaptureEventJson.Default.CaptureEnded);
 }
 
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,

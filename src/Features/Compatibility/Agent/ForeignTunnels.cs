@@ -24,13 +24,13 @@ internal sealed class ForeignTunnels(string plugin, string closeReason, NodeProj
     public async Task RunAsync<T>(Informer<T, ForeignPeer> peers, CancellationToken cancellationToken)
         where T : class, IApiObject
     {
-        var wake = new AsyncSignal();
+        var wake = new ChangeSignal();
         var tunnels = projection.State.Tunnels;
         projection.Changed += WakeIfChanged;
         try
         {
             await TaskGroup.RunAsync(
-                token => [peers.RunAsync(token), peers.Changed.SubscribeAsync(wake.Set, token), ReconcileLoopAsync(token)], cancellationToken);
+                token => [peers.RunAsync(token), peers.Changed.SubscribeAsync(wake.Raise, token), ReconcileLoopAsync(token)], cancellationToken);
         }
         finally
         {
@@ -40,14 +40,14 @@ internal sealed class ForeignTunnels(string plugin, string closeReason, NodeProj
         void WakeIfChanged()
         {
             if (!ReferenceEquals(tunnels, projection.State.Tunnels))
-                wake.Set();
+                wake.Raise();
         }
 
         async Task ReconcileLoopAsync(CancellationToken stopping)
         {
             while (true)
             {
-                await wake.WaitAsync(stopping);
+                await wake.NextAsync(stopping);
                 tunnels = projection.State.Tunnels;
                 if (peers.HasSynced)
                     Reconcile([.. peers.Objects.Values], tunnels);

@@ -15,6 +15,9 @@ internal sealed record Finding(Cause Cause, string Reason, Period Period, Leg? L
     /// <summary>The description of the journal event that started the failure; null if it is unknown or already covered by <see cref="Changes"/>.</summary>
     public string? Origin { get; init; }
 
+    /// <inheritdoc cref="Incident.Events"/>
+    public EventChain? Events { get; init; }
+
     /// <summary>The NetworkPolicies that isolate the pod, if it fails because none of their rules allows the connection.</summary>
     public ImmutableArray<PolicyRef> IsolatingPolicies { get; init; } = [];
 

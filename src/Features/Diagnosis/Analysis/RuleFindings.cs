@@ -86,7 +86,7 @@ internal sealed class RuleFindings(EvidenceSource source, IReadOnlyDictionary<Pa
                 finding = finding with
                 {
                     Period = finding.Period with { From = earlier.Period.From }, Changes = earlier.Changes, Origin = earlier.Origin,
-                    Evidence = finding.Evidence.Remove(MaskedDenialNote),
+                    Events = earlier.Events, Evidence = finding.Evidence.Remove(MaskedDenialNote),
                 };
                 break;
             }
@@ -194,7 +194,12 @@ internal sealed class RuleFindings(EvidenceSource source, IReadOnlyDictionary<Pa
                 Evidence = finding.Evidence.Insert(0, MaskedDenialNote),
             };
         }
-        return finding with { Origin = finding.Changes.IsEmpty && finding.Period.From == result.From ? OriginOf(chain) : null };
+        var node = result.Flip?.Node.Name ?? (result.Exchange.Fault as PacketOutcome.Dropped)?.Node.Name;
+        return finding with
+        {
+            Origin = finding.Changes.IsEmpty && finding.Period.From == result.From ? OriginOf(chain) : null,
+            Events = source.Team is null && node is { } name && chain is { Links.IsEmpty: false } ? new EventChain(name, chain) : null,
+        };
     }
 
     /// <summary>Describes the root-cause event. Null for a namespace-scoped user, because an event may name any namespace's objects.</summary>

@@ -50,8 +50,12 @@ internal static class DiagnosisView
             .SelectMany(change => change.Fields.Select(field => $"          {field}").Prepend($"{DiagnosisText.Time(change.At)}  {change}")),
         .. !isVerbose && incident.Changes.Length - MaxChanges is > 0 and var more ? [$"… and {more} more changes"] : Array.Empty<string>(),
         .. incident.Evidence,
+        .. isVerbose && incident.Events is { } events ? EventLines(events) : [],
         .. incident.LikelyCause is { } inference ? [$"Likely cause: {inference}"] : Array.Empty<string>(),
         .. incident.From is null && incident.Changes.IsEmpty ? ["An earlier --since shows when it began."] : Array.Empty<string>(),
         .. incident.Remedy is { } remedy ? ["", remedy.Text, .. remedy.CommandLines.Select(line => $"  {line}")] : Array.Empty<string>(),
     ];
+
+    private static IEnumerable<string> EventLines(EventChain events) =>
+        CauseLines.Of(events.Chain, DateTimeOffset.UtcNow).Select(line => $"  {line}").Prepend($"Events on {events.Node}, each above its cause:");
 }

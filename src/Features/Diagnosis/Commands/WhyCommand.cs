@@ -8,7 +8,7 @@ using Fabric.Messages;
 
 namespace Fabric.Diagnosis;
 
-/// <summary><c>fabric why [SRC [DST]]</c>. An address alone is <c>fabric explain ip ADDRESS</c>.</summary>
+/// <summary><c>fabric why [SRC [DST]]</c></summary>
 internal sealed class WhyCommand(CommonOptions common)
 {
     public const string Name = "why";
@@ -38,18 +38,13 @@ internal sealed class WhyCommand(CommonOptions common)
     private readonly Option<bool> _new = new("--new") { Description = "Evaluate the rules for a new connection (default)" };
     private readonly Option<bool> _established = new("--established") { Description = "Evaluate the rules for an established connection" };
 
-    private readonly Option<bool> _noConfirm = new("--no-confirm")
-    {
-        Description = "With --verbose or JSON, don't verify the verdicts by tracing in a temporary Open vSwitch; this is faster",
-    };
-
     public Command Make()
     {
         var command = new Command(Name,
             "Says why connections from SRC to DST work or fail, since when, and what to do. Without DST, it lists failed connections by cause. "
-            + "With an address alone, it shows that address's owner. Exit code 1: something fails at the end of the range.")
+            + "Exit code 1: something fails at the end of the range.")
         {
-            _source, _target, _since, _until, _port, _protocol, _new, _established, _history.Journals, _noConfirm,
+            _source, _target, _since, _until, _port, _protocol, _new, _established, _history.Journals,
         };
         _namespaces.AddTo(command);
         _protocol.AcceptOnlyFromAmong("tcp", "udp", "sctp", "icmp");
@@ -62,17 +57,13 @@ internal sealed class WhyCommand(CommonOptions common)
 
     private async Task<int> RunAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
-        var (from, to) = (parsed.GetValue(_source), parsed.GetValue(_target));
-        var isAddress = to is null && IpAddress.TryParse(from, null, out _) && parsed.GetValue(_port) is null && parsed.GetValue(_protocol) is null;
-        if (isAddress && common.Team is null)
-            return await ExplainAddressAsync(parsed, from!, cancellationToken);
         Validate(parsed);
         var now = DateTimeOffset.UtcNow;
         var (since, until) =
             (HistoryOptions.ParseBound(parsed.GetValue(_since), _since.Name, now), HistoryOptions.ParseBound(parsed.GetValue(_until), _until.Name, now));
         using var session = new WhySession(parsed.GetValue(common.AdminSocket)!);
         await OpenAsync(session, parsed, since, until, cancellationToken);
-        var (source, packet) = (session.Source, ParsePacket(parsed));
+        var source = session.Source;
         DiagnosisResult result;
         try
         {
@@ -80,17 +71,10 @@ internal sealed class WhyCommand(CommonOptions common)
         }
         catch (UnknownNameException e)
         {
-            // JSON output reports an unknown source or destination as hasPacket: false.
-            result = common.IsJson(parsed) && packet is not null
-                ? new DiagnosisResult(DiagnosisStatus.Fails, e.Message, source.Range.Since, source.EndTime, [], [], [])
-                : throw new CommandException(ExitCode.Failure, e.Message, e);
+            throw new CommandException(ExitCode.Failure, e.Message, e);
         }
-        // Journal events cover all namespaces, so a team (a namespace-scoped user) can't see them.
-        var events = to is not null && !EndpointName.Parse(to, "").IsLocalhost && common.Team is null
-            && (common.IsJson(parsed) || parsed.GetValue(common.Verbose))
-            ? await ExplainEventsAsync(session, parsed, result, since ?? new EventBound(null, source.Range.Since), until)
-            : null;
-        await WriteAsync(parsed, result, events);
+        await ResultPrinter.WriteAsync(common, parsed, new DiagnosisDocument(result), () => DiagnosisJson.Default.DiagnosisDocument,
+            (_, output) => DiagnosisView.Write(result, parsed.GetValue(_target) is null, parsed.GetValue(common.Verbose), output));
         return result.IsFailing || result.Status == DiagnosisStatus.Gone ? ExitCode.Failure
             : source.IsLive && !result.Missing.IsEmpty ? ExitCode.Unreachable : ExitCode.Ok;
     }
@@ -168,49 +152,5 @@ internal sealed class WhyCommand(CommonOptions common)
         return IsQualified(to) || isLocalName
             ? PacketDescription.Parse(from, to, parsed.GetValue(_protocol), parsed.GetValue(_port), parsed.GetValue(_established))
             : null;
-    }
-
-    /// <summary>The causal chain for the specified packet or, if the flows alone can't trace that, for the most relevant one.</summary>
-    private async Task<WhyResult?> ExplainEventsAsync(WhySession session, ParseResult parsed, DiagnosisResult result, EventBound since, EventBound? until)
-    {
-        var (named, relevant, cancellationToken) = (ParsePacket(parsed), result.Trace.Packet, session.Source.Cancellation);
-        await using var journals = await JournalSet.OpenAsync(await session.JournalsAsync(result.Trace.Nodes), cancellationToken);
-        if ((named ?? relevant) is not { } packet || journals.Histories.Count == 0)
-            return null;
-        var why = await WhyQuery.RunAsync(journals, packet, since, until, cancellationToken);
-        if (relevant is not null && packet != relevant && !why.Reaches(relevant.Target.Address!.Value))
-            why = await WhyQuery.RunAsync(journals, relevant, since, until, cancellationToken);
-        return parsed.GetValue(_noConfirm) ? await why.GetResultAsync(cancellationToken) : await why.ConfirmAsync(ProgressLine.WriteMessage, cancellationToken);
-    }
-
-    private Task WriteAsync(ParseResult parsed, DiagnosisResult result, WhyResult? events)
-    {
-        if (events is null)
-            return ResultPrinter.WriteAsync(common, parsed, new DiagnosisDocument(result),
-                () => DiagnosisJson.Default.DiagnosisDocument, (_, output) => Write(output));
-        // Judging by the flow rules alone, a refused connection would count as answered.
-        var corrected = events.IsAnswered && result.IsFailing ? events with { IsAnswered = false, Now = result.Summary } : events;
-        var property = new ResultProperty<DiagnosisResult>("diagnosis", DiagnosisJson.Default.DiagnosisResult);
-        return ResultPrinter.WriteAsync(common, parsed, property.AddTo(corrected, result), () => DiagnosisJson.Default.WhyResult, (_, output) =>
-        {
-            Write(output);
-            output.Write($"\nBy the rules alone: ");
-            WhyView.Write(events, output);
-        });
-
-        void Write(TextOutput output) => DiagnosisView.Write(result, parsed.GetValue(_target) is null, parsed.GetValue(common.Verbose), output);
-    }
-
-    private Task<int> ExplainAddressAsync(ParseResult parsed, string address, CancellationToken cancellationToken)
-    {
-        (string Option, string? Value)[] options =
-        [
-            (common.Output.Name, parsed.GetValue(common.Output)), (common.AdminSocket.Name, parsed.GetValue(common.AdminSocket)),
-            (common.Node.Name, parsed.GetValue(common.Node)), (common.AllNodes.Name, parsed.GetValue(common.AllNodes) ? "true" : null),
-            (_history.At.Name, parsed.GetValue(_until)), .. (parsed.GetValue(_history.Journals) ?? []).Select(path => (_history.Journals.Name, (string?)path)),
-        ];
-        return parsed.RootCommandResult.Command.Parse(["explain", "ip", address,
-            .. options.Where(o => o.Value is not null).Select(o => $"{o.Option}={o.Value}")])
-            .InvokeAsync(new InvocationConfiguration { EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = null }, cancellationToken);
     }
 }

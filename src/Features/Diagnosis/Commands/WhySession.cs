@@ -31,11 +31,6 @@ internal sealed class WhySession(string adminSocket) : IDisposable
         Source = await FileEvidence.OpenAsync(_files.Nodes, range, cancellationToken);
     }
 
-    /// <summary>All named journals, or those of these nodes.</summary>
-    public async Task<IEnumerable<string>> JournalsAsync(IEnumerable<NodeName> nodes) => !Source.IsLive ? _files.Journals
-        : (await Source.GetJournalsAsync(nodes.Where(node => !Source.MissingNodes.ContainsKey(node) || Source.EvidenceEndOf(node) is not null)
-            .DefaultIfEmpty(Source.LocalNode))).Values;
-
     public void Dispose()
     {
         (Source as IDisposable)?.Dispose();

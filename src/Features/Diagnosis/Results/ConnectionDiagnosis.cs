@@ -78,18 +78,14 @@ internal sealed class ConnectionDiagnosis(EvidenceSource source, RoutePlan plan,
             ofLookups.AddRange([.. UpstreamDiagnosis.SlowLookups(Incidents.Of(upstreams, source.Range.Since), lateAnswers, ofLookups)]);
         }
         var incidents = ofLookups.Concat(Incidents.Of([plan], source.Range.Since)).OrderByDescending(i => i.To ?? DateTimeOffset.MaxValue).ToList();
-        var nodes = plan.Routes.SelectMany(route => route.Nodes).Distinct().ToImmutableArray();
         var (missing, formerNodes) = MissingEvidence.Of(source, plan, lookups);
         var isGone = !plan.Connection.Source.Instances.Any(client => client.Period.IsOpen && !client.Addresses.IsEmpty);
         var (status, summary) = isGone ? SummarizeNoPod(incidents)
             : incidents is [{ To: null } first, ..] ? SummarizeFailing(first)
             : SummarizeNotFailing(incidents, missing);
-        var mostRelevant = plan.Routes.SelectMany(route => route.Findings).Where(finding => finding.Leg is not null).MaxBy(finding => finding.Period.To)?.Leg
-            ?? plan.Routes.SelectMany(route => route.Legs).MaxBy(leg => leg.Period.To);
         var result = new DiagnosisResult(status, summary, source.Range.Since, source.EndTime, [.. incidents], [], missing)
         {
             SummaryCoversFirstIncident = status is DiagnosisStatus.Fails or DiagnosisStatus.Partly && incidents.Count > 0,
-            Trace = (mostRelevant?.Packet, nodes),
         };
         var lastAttempt = _activeRoutes.SelectMany(route => route.Attempts).Max(p => (DateTimeOffset?)p.Attempt.Time);
         return EvidenceGap.AddTo(result,

@@ -44,10 +44,6 @@ public sealed record DiagnosisResult(DiagnosisStatus Status, string Summary, Dat
     /// <summary>Whether <see cref="Summary"/> already gives the first incident's time and reason.</summary>
     [JsonIgnore]
     public bool SummaryCoversFirstIncident { get; init; }
-
-    /// <summary>The most relevant packet to trace, and the nodes that it may cross.</summary>
-    [JsonIgnore]
-    internal (PacketQuery? Packet, ImmutableArray<NodeName> Nodes) Trace { get; init; } = (null, []);
 }
 
 /// <summary>A period in which connections failed for one reason.</summary>
@@ -63,6 +59,10 @@ public sealed record Incident(Cause Cause, string Reason, DateTimeOffset? From, 
 
     /// <summary>An inference, as a sentence. <see cref="Reason"/> and <see cref="Evidence"/> have only what was observed.</summary>
     public string? LikelyCause { get; init; }
+
+    /// <summary>The events that led to it; null unless the flow tables caused it.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public EventChain? Events { get; init; }
 
     /// <summary>For a resolver's error, the record of its last occurrence.</summary>
     [JsonIgnore]
@@ -106,6 +106,9 @@ public sealed record Incident(Cause Cause, string Reason, DateTimeOffset? From, 
     };
 }
 
+/// <summary>A chain of causes in the journal of one node.</summary>
+public sealed record EventChain(NodeName Node, CauseChain Chain);
+
 /// <summary>A suggested fix for an incident.</summary>
 /// <param name="Command">Can be pasted into a shell.</param>
 public sealed record Remedy(string Text, string? Command = null)
@@ -145,10 +148,9 @@ public enum DiagnosisStatus
     Fails,
 }
 
-/// <summary>The JSON output for a query that is not about one packet.</summary>
+/// <summary>The JSON output of <c>fabric why</c>.</summary>
 internal sealed record DiagnosisDocument(DiagnosisResult Diagnosis);
 
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, Converters = [typeof(Rfc3339TimeConverter)])]
 [JsonSerializable(typeof(DiagnosisDocument))]
-[JsonSerializable(typeof(WhyResult))]
 internal sealed partial class DiagnosisJson : JsonSerializerContext;

@@ -74,6 +74,7 @@ internal static class Incidents
             ChangesOf(parts), [.. evidence.OfType<string>()], period.IsOpen ? latest.Finding.Remedy : null)
         {
             LikelyCause = latest.Finding.LikelyCause,
+            Events = parts[0].Finding.Events,
             IsToResolver = parts.TrueForAll(part => part.Route.Port == DnsLayout.DnsPort),
             HadAttempts = attempts > 0 || LiesBetweenFailures(parts, period),
             LastFailure = parts.SelectMany(part => part.Finding.Failures).Max(failure => (DateTimeOffset?)failure.Time),

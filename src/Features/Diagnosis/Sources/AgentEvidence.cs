@@ -87,11 +87,6 @@ internal sealed class AgentEvidence(AgentClient agent, ClusterHistory history, I
         {
             return await QueryAgentAsync(node, route, query);
         }
-        catch (CommandException e) when (e.IsNotFound)
-        {
-            // An agent of an earlier release can only send its journal.
-            return await base.ReadAsync(node, route, query);
-        }
         catch (CommandException)
         {
             if (await history.RestoreAfterFailureAsync(node) is null)

@@ -32,7 +32,7 @@ internal sealed class DnsInterceptor(DnsOptions options, DnsConnector connect, A
     private readonly PacketInbox _inbox = new();
     private readonly ClockWatch _clock = new(time);
     private readonly LossMonitor _losses = new(learner.RecordLoss, time);
-    private readonly AsyncSignal _wake = new();
+    private readonly ChangeSignal _wake = new();
     private readonly ChangeSignal _leaseRenewed = new();
     private (object? Rules, bool HasDomains) _rules;
     private PolicyState _programmedPolicies = PolicyState.Empty;
@@ -110,7 +110,7 @@ internal sealed class DnsInterceptor(DnsOptions options, DnsConnector connect, A
     private void WakeIfNeeded()
     {
         if (IsNeeded)
-            _wake.Set();
+            _wake.Raise();
     }
 
     private async Task ReconcileAsync(CancellationToken cancellationToken)
@@ -119,7 +119,7 @@ internal sealed class DnsInterceptor(DnsOptions options, DnsConnector connect, A
         while (true)
         {
             while (!IsNeeded)
-                await _wake.WaitAsync(cancellationToken);
+                await _wake.NextAsync(cancellationToken);
             if (!_isLoaded)
                 await LoadAsync(wasNeeded, cancellationToken);
 
@@ -179,7 +179,7 @@ internal sealed class DnsInterceptor(DnsOptions options, DnsConnector connect, A
             }
 
             if (!batch.HasMore && s_renewInterval - time.GetElapsedTime(_renewedAt!.Value) is { Ticks: > 0 } remaining)
-                await _wake.WaitAsync(batch.HasQueuedPackets ? s_throttleDelay : remaining, time, cancellationToken);
+                await _wake.NextAsync(batch.HasQueuedPackets ? s_throttleDelay : remaining, time, cancellationToken);
         }
     }
 
@@ -260,12 +260,12 @@ internal sealed class DnsInterceptor(DnsOptions options, DnsConnector connect, A
         try
         {
             await channel.SendAsync([DnsFlows.EndLease], [], timeout.Token);
-            for (var lastHeld = time.GetTimestamp(); ; await _wake.WaitAsync(s_drainTime / 10, time, timeout.Token))
+            for (var lastHeld = time.GetTimestamp(); ; await _wake.NextAsync(s_drainTime / 10, time, timeout.Token))
             {
                 var batch = await ProcessBatchAsync(channel, renewsLease: false, timeout.Token);
                 lastHeld = batch.HeldSince.Count > 0 ? time.GetTimestamp() : lastHeld;
                 if (batch.HasMore)
-                    _wake.Set();
+                    _wake.Raise();
                 else if (time.GetElapsedTime(lastHeld) >= s_drainTime && _inbox.IsEmpty && !batch.HasQueuedPackets)
                     return;
             }
@@ -286,6 +286,6 @@ internal sealed class DnsInterceptor(DnsOptions options, DnsConnector connect, A
         _losses.OnPacketReceived(received);
 
         if (Interlocked.Exchange(ref _isWoken, 1) == 0)
-            _loop.Post(static wake => ((AsyncSignal)wake!).Set(), _wake);
+            _loop.Post(static wake => ((ChangeSignal)wake!).Raise(), _wake);
     }
 }

@@ -25,7 +25,7 @@ public sealed record EgressChanged(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public ImmutableArray<IpAddress>? Services { get; init; }
 
-    /// <summary>What each object changed, if there are several; else null. <see cref="Reason"/> then names the first few. Earlier releases ignore it.</summary>
+    /// <summary>What each object changed, if there are several; else null. <see cref="Reason"/> then names the first few.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public ImmutableArray<EgressChangeCause>? Causes { get; init; }
 

@@ -7,12 +7,12 @@ internal sealed class EgressEvents : FeatureEvents
 {
     public override string StreamKind => EgressChanged.StreamKind;
 
-    public override void AddNodeEvents(EventCatalog.Builder events) => events.AddObserved("egress-changed/1", EgressJson.Default.EgressChanged, level: 2);
+    public override void AddNodeEvents(EventCatalog.Builder events) => events.AddObserved("egress-changed/1", EgressJson.Default.EgressChanged);
 
     public override void AddClusterEvents(EventCatalog.Builder events) => events
-        .Add("egress-set/1", EgressEventJson.Default.EgressSet, level: 2)
-        .Add("egress-removed/1", EgressEventJson.Default.EgressRemoved, level: 2)
-        .Add("egress-numbers-rested/1", EgressEventJson.Default.EgressQuarantineEnded, level: 2);
+        .Add("egress-set/1", EgressEventJson.Default.EgressSet)
+        .Add("egress-removed/1", EgressEventJson.Default.EgressRemoved)
+        .Add("egress-numbers-rested/1", EgressEventJson.Default.EgressQuarantineEnded);
 }
 
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,

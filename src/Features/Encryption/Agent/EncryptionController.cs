@@ -23,7 +23,7 @@ internal sealed class EncryptionController(NodeParameters node, NodeProjection p
 
     private static readonly TimeSpan MinInterval = TimeSpan.FromMilliseconds(50);
 
-    private readonly AsyncSignal _wake = new();
+    private readonly ChangeSignal _wake = new();
 
     // When the kernel's state last matched Applied. Null after a reboot: missing rules are then no interruption, because no packet has been sent yet.
     private DateTimeOffset? _checkedAt = projection.State.Agent?.BootId == node.BootId ? projection.PreviousRunEnd : null;
@@ -70,14 +70,14 @@ internal sealed class EncryptionController(NodeParameters node, NodeProjection p
     public Task RunAsync(CancellationToken cancellationToken)
     {
         projection.Changed += WakeIfOutdated;
-        hostNetwork.Changed += _wake.Set;
+        hostNetwork.Changed += _wake.Raise;
         return TaskGroup.RunAsync(token => [cluster.Changes.SubscribeAsync(WakeIfOutdated, token), ReconcileLoopAsync(token)], cancellationToken);
     }
 
     private void WakeIfOutdated()
     {
         if (!ReferenceEquals(_inputs.Tunnels, projection.State.Tunnels) || !ReferenceEquals(_inputs.Keys, published.State))
-            _wake.Set();
+            _wake.Raise();
     }
 
     private async Task ReconcileLoopAsync(CancellationToken cancellationToken)
@@ -86,7 +86,7 @@ internal sealed class EncryptionController(NodeParameters node, NodeProjection p
         {
             await TryReconcileAsync(isStarting: false, cancellationToken);
             Reconciled?.Invoke();
-            await _wake.WaitAsync(time.GetElapsedTime(_changedAt) < BusyDuration ? BusyInterval : IdleInterval, time, cancellationToken);
+            await _wake.NextAsync(time.GetElapsedTime(_changedAt) < BusyDuration ? BusyInterval : IdleInterval, time, cancellationToken);
             await Task.Delay(MinInterval, time, cancellationToken);
         }
         await Task.Delay(Timeout.InfiniteTimeSpan, time, cancellationToken);

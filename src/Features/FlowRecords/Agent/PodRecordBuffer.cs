@@ -3,7 +3,7 @@ using Fabric.Policy;
 
 namespace Fabric.FlowRecords.Agent;
 
-/// <summary>Decides when a pod is stored beside the flow records, so that a policy test can evaluate it after it is gone. One thread at a time.</summary>
+/// <summary>Decides when a pod is stored beside the flow records, so that what-if can evaluate it after it is gone. One thread at a time.</summary>
 internal sealed class PodRecordBuffer
 {
     private static readonly TimeSpan s_refreshInterval = TimeSpan.FromMinutes(1);

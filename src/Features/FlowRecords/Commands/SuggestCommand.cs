@@ -21,7 +21,7 @@ internal sealed class SuggestCommand(CommonOptions common)
     private readonly Option<bool> _audit = new("--audit") { Description = "Put the policies into audit mode, so that they drop nothing yet" };
 
     public static string[] Examples { get; } =
-        ["fabric policy suggest -n shop >policies.yaml", "fabric policy suggest -n shop | fabric policy test -f -", "fabric policy suggest -n shop --audit | kubectl apply -f -"];
+        ["fabric policy suggest -n shop >policies.yaml", "fabric policy suggest -n shop | fabric what-if -n shop -f -", "fabric policy suggest -n shop --audit | kubectl apply -f -"];
 
     public Command Create()
     {

@@ -8,18 +8,18 @@ internal sealed class IpPoolEvents : FeatureEvents
     public override string StreamKind => IpPoolsChanged.StreamKind;
 
     public override void AddNodeEvents(EventCatalog.Builder events) =>
-        events.AddObserved("ip-pools-changed/1", IpPoolJson.Default.IpPoolsChanged, IpPoolsFeature.Level);
+        events.AddObserved("ip-pools-changed/1", IpPoolJson.Default.IpPoolsChanged);
 
     public override void AddClusterEvents(EventCatalog.Builder events) => events
-        .Add("ip-pool-set/1", IpPoolJson.Default.PoolSet, IpPoolsFeature.Level)
-        .Add("ip-pool-removed/1", IpPoolJson.Default.PoolRemoved, IpPoolsFeature.Level)
-        .Add("ip-block-taken/1", IpPoolJson.Default.BlockTaken, IpPoolsFeature.Level)
-        .Add("ip-block-returned/1", IpPoolJson.Default.BlockReturned, IpPoolsFeature.Level)
-        .Add("ip-block-quarantine-ended/1", IpPoolJson.Default.QuarantineEnded, IpPoolsFeature.Level)
-        .Add("ip-claim-reserved/1", IpPoolJson.Default.ClaimReserved, IpPoolsFeature.Level)
-        .Add("ip-claim-bound/1", IpPoolJson.Default.ClaimBound, IpPoolsFeature.Level)
-        .Add("ip-claim-unbound/1", IpPoolJson.Default.ClaimUnbound, IpPoolsFeature.Level)
-        .Add("ip-claim-released/1", IpPoolJson.Default.ClaimReleased, IpPoolsFeature.Level);
+        .Add("ip-pool-set/1", IpPoolJson.Default.PoolSet)
+        .Add("ip-pool-removed/1", IpPoolJson.Default.PoolRemoved)
+        .Add("ip-block-taken/1", IpPoolJson.Default.BlockTaken)
+        .Add("ip-block-returned/1", IpPoolJson.Default.BlockReturned)
+        .Add("ip-block-quarantine-ended/1", IpPoolJson.Default.QuarantineEnded)
+        .Add("ip-claim-reserved/1", IpPoolJson.Default.ClaimReserved)
+        .Add("ip-claim-bound/1", IpPoolJson.Default.ClaimBound)
+        .Add("ip-claim-unbound/1", IpPoolJson.Default.ClaimUnbound)
+        .Add("ip-claim-released/1", IpPoolJson.Default.ClaimReleased);
 }
 
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,

@@ -127,8 +127,9 @@ internal sealed class LocalPolicyPods(TimeProvider time, Action<PodInfo> set, Ac
         }
         if (ReferenceEquals(state.Ports, _ports))
             return;
+        var changed = PodsWithChangedPorts(_ports ?? state.Ports.Clear(), state.Ports);
         _ports = state.Ports;
-        var attached = _ports.Values.Where(p => p.Request?.Pod is not null).ToLookup(p => (p.Request!.Pod!.Namespace, p.Request.Pod.Name));
+        var attached = _ports.Values.Where(p => KeyOf(p) is { } key && changed.Contains(key)).ToLookup(p => KeyOf(p)!.Value);
         foreach (var pod in attached)
         {
             // An IPAM plugin may give an address to the next pod while this one's port is still being removed.
@@ -142,8 +143,22 @@ internal sealed class LocalPolicyPods(TimeProvider time, Action<PodInfo> set, Ac
             if (existing is not { IsAttached: true } || !existing.Addresses.SequenceEqual(addresses) || !existing.Sandboxes.SequenceEqual(sandboxes))
                 Update(pod.Key, entry => entry with { IsAttached = true, Addresses = addresses, Sandboxes = sandboxes });
         }
-        foreach (var key in _pods.Where(p => !attached.Contains(p.Key) && (p.Value.IsAttached || !p.Value.IsWatched)).Select(p => p.Key).ToList())
+        var detached = _pods.Where(p => p.Value.IsAttached ? changed.Contains(p.Key) && !attached.Contains(p.Key) : !p.Value.IsWatched);
+        foreach (var key in detached.Select(p => p.Key).ToList())
             Update(key, entry => entry with { IsAttached = false, Addresses = [], Sandboxes = [], RequestedAt = entry.IsAttached ? null : entry.RequestedAt });
+    }
+
+    private static (string Namespace, string Name)? KeyOf(PortState port) => port.Request?.Pod is { } pod ? (pod.Namespace, pod.Name) : null;
+
+    /// <summary>Each event of an ADD changes one port. The other pods must not be examined again for each.</summary>
+    private static HashSet<(string Namespace, string Name)> PodsWithChangedPorts(
+        ImmutableSortedDictionary<AttachmentId, PortState> before, ImmutableSortedDictionary<AttachmentId, PortState> after)
+    {
+        return [.. Differing(before, after).Concat(Differing(after, before)).Select(KeyOf).OfType<(string, string)>()];
+
+        static IEnumerable<PortState> Differing(
+            ImmutableSortedDictionary<AttachmentId, PortState> ports, ImmutableSortedDictionary<AttachmentId, PortState> others) =>
+            ports.Where(port => !ReferenceEquals(port.Value, others.GetValueOrDefault(port.Key))).Select(port => port.Value);
     }
 
     private void Update((string Namespace, string Name) key, Func<TrackedPod, TrackedPod> change)

@@ -64,8 +64,8 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
         _journal = CreateSlice(host, projection, node, unjournalled);
         _faults = new PolicyFaultReporter(api, node, () => IsLeader(), queues, loggers.CreateLogger<PolicyFaultReporter>());
         _overBudget = new PolicyBudgetReporter(api, node, options.Policy.NamespaceBudget, queues, loggers.CreateLogger<PolicyBudgetReporter>());
-        _gate = new UpgradeGate(() => projection.Journal.Level, OnChanged, time) { OnExceptionFormat = OnExceptionFormat };
-        _objects = new PolicyObjects(api, time, loggers.CreateLogger<PolicyObjects>(), jitter, _gate.OnChanged, OnChanged, OnChanged);
+        _gate = new UpgradeGate(() => projection.Journal.Level, OnExceptionFormat, time);
+        _objects = new PolicyObjects(api, time, loggers.CreateLogger<PolicyObjects>(), jitter, OnChanged, OnChanged, OnChanged);
         _watched = new WatchedPeers(api, node, time, loggers.CreateLogger<WatchedPeers>(), jitter);
         _peers = new SharedPeers(_watched, peerSource, () => IsLeader(), time, loggers.CreateLogger<SharedPeers>(), jitter)
         {
@@ -95,9 +95,6 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
 
     /// <summary>Whether this node is the leader, which reports on behalf of all agents.</summary>
     public Func<bool> IsLeader { get; init; } = () => false;
-
-    /// <summary>Called repeatedly while a policy waits for the upgrade to be finalized.</summary>
-    public Func<CancellationToken, Task> RequestFinalization { get; init; } = _ => Task.CompletedTask;
 
     /// <summary>Receives the time from a change to the confirmation of its flows.</summary>
     public Action<TimeSpan>? OnApplied { get; init; }
@@ -162,7 +159,7 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
                 [
                     _objects.RunAsync(_queue.Add, token), _peers.RunAsync(token), _faults.RunAsync(token), _overBudget.RunAsync(token),
                     _knownPods.CacheChanged.SubscribeAsync(_queue.Add, token), _admission.FetchUnknownPodsAsync(_knownPods, _queue.Add, token),
-                    _gate.RunAsync(RequestFinalization, token), _queue.RunAsync(ReconcileAsync, token),
+                    _gate.RunAsync(token), _queue.RunAsync(ReconcileAsync, token),
                 ], cancellationToken);
         }
         finally
@@ -230,6 +227,8 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
 
     private void OnChanged(PolicyRef policy, PolicySummary? summary)
     {
+        if (summary is not null)
+            _gate.Check(summary.Definition);
         _admission.SetSubject(policy, summary?.Definition.Subject);
         _faults.OnPolicyChanged(policy, summary);
         _overBudget.OnPolicyChanged(policy, summary);

@@ -29,7 +29,6 @@ internal static class PolicyParts
             {
                 OnPodClosed = (pod, message) => kubernetes.Report(pod, PolicyFollower.PodClosedReason, message),
                 IsLeader = () => cluster.IsLeader,
-                RequestFinalization = token => cluster.IsLeader ? cluster.FinalizeIfNewAsync(token) : Task.CompletedTask,
                 Listener = s.GetService<IPolicyObjectListener>(),
                 OnApplied = metrics is null ? null : elapsed => PolicyMetrics.ChangeSeconds(metrics).Observe(elapsed.TotalSeconds),
             };

@@ -19,7 +19,7 @@ internal sealed class PolicyCommands : ICommandSource, ITraceView, IClusterObjec
         tree.Add(CommandGroup.State, policies, "fabric policies", "fabric policies default/db-0", "fabric policies NetworkPolicy/default/db --verbose",
             "fabric policies --at 02:55", "fabric policies -n shop", "fabric policies deploy/web -n shop");
         // Other features add its subcommands.
-        tree.Add(CommandGroup.Connections, new Command("policy", "Tests policies before they are applied, and suggests policies from recorded traffic."));
+        tree.Add(CommandGroup.Connections, new Command("policy", "Suggests policies from recorded traffic."));
     }
 
     public void WriteDetails(TraceResult trace, TextOutput output)

@@ -38,7 +38,7 @@ public sealed record PoliciesChanged(
     [Redact(Sensitive.Uid)]
     public ImmutableArray<string>? DeletedPods { get; init; }
 
-    /// <summary>What each object changed, if there are several; else null. <see cref="Reason"/> then names the first few. Earlier releases ignore it.</summary>
+    /// <summary>What each object changed, if there are several; else null. <see cref="Reason"/> then names the first few.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public ImmutableArray<PolicyChangeCause>? Causes { get; init; }
 

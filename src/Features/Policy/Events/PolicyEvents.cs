@@ -9,6 +9,7 @@ internal sealed class PolicyEvents : FeatureEvents
     public override string TimelineStage => "policies";
 
     public override void AddNodeEvents(EventCatalog.Builder events) => events
-        .AddObserved("policies-changed/1", PolicyJson.Default.PoliciesChanged, level: 2)
-        .Add("policies-changed/2", PolicyJson.Default.PoliciesChanged, PolicyFeature.TrafficPolicyLevel);
+        .AddSuperseded("policies-changed/1", PolicyJson.Default.PoliciesChanged,
+            ObservedEventFormat.Of("policies-changed/1", PolicyJson.Default.PoliciesChanged))
+        .Add("policies-changed/2", PolicyJson.Default.PoliciesChanged);
 }

@@ -29,10 +29,7 @@ public sealed record PolicyRule(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool LogsDrops { get; init; }
 
-    /// <summary>
-    /// The <see cref="DomainPattern"/> that is its only peer; null for any other rule. A rule with a domain has empty <see cref="Peers"/>, so it allows
-    /// nothing in an earlier release that ignores this field.
-    /// </summary>
+    /// <summary>The <see cref="DomainPattern"/> that is its only peer; null for any other rule. A rule with a domain has empty <see cref="Peers"/>.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     [Redact(Sensitive.Domain)]
     public string? Domain { get; init; }

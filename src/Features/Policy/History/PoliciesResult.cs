@@ -19,12 +19,7 @@ public sealed record PoliciesResult(
     AsOfInfo? AsOf = null) : IPointInTimeResult
 {
     /// <summary>The policies in audit mode that select pods here; empty for a past moment.</summary>
-    public ImmutableArray<PolicyRef> Audited
-    {
-        get;
-        // Responses from older agents lack this field.
-        init => field = value.IsDefault ? [] : value;
-    } = [];
+    public ImmutableArray<PolicyRef> Audited { get; init; } = [];
 }
 
 /// <summary>A pod that a policy selects, or whose policies are not known yet.</summary>

@@ -9,8 +9,6 @@ internal sealed class ObjectField(string path, JsonElement value, ProblemList pr
 {
     private const int MaxValueLength = 100;
 
-    public string Path => path;
-
     public bool IsMissing => value.ValueKind is JsonValueKind.Undefined or JsonValueKind.Null;
 
     public ObjectField this[string name] =>

@@ -33,7 +33,7 @@ public sealed record ServicesChanged(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public ImmutableArray<PodHostPort>? HostPorts { get; init; }
 
-    /// <summary>What each object changed, if there are several; else null. <see cref="Reason"/> then names the first few. Earlier releases ignore it.</summary>
+    /// <summary>What each object changed, if there are several; else null. <see cref="Reason"/> then names the first few.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public ImmutableArray<ServiceChangeCause>? Causes { get; init; }
 

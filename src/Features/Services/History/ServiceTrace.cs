@@ -20,7 +20,7 @@ internal sealed class ServiceTrace : ITraceStep, IDryRunSource
             : destination;
 
         Destination Translated(object finding, IEnumerable<PacketQuery> endpoints) =>
-            destination with { Findings = destination.Findings.Add(finding), Journal = ServiceHistory.Instance, Endpoints = endpoints };
+            destination with { Findings = destination.Findings.Add(finding), Endpoints = endpoints };
     }
 
     public TraceResult AddTo(TraceResult result, Exchange exchange) => IsLeftToKubeProxy(exchange)

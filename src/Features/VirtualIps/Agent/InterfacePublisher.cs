@@ -19,13 +19,13 @@ internal sealed class InterfacePublisher(
 
     private static readonly TimeSpan ResyncInterval = TimeSpan.FromMinutes(1);
 
-    private readonly AsyncSignal _wake = new();
+    private readonly ChangeSignal _wake = new();
     private ImmutableArray<NodeInterface>? _published;
 
     /// <summary>Called when links or addresses may have changed.</summary>
-    public void Wake() => _wake.Set();
+    public void Wake() => _wake.Raise();
 
-    /// <summary>Publishes at once. Called before the node acquires its lease, because a lease without interfaces indicates an earlier release.</summary>
+    /// <summary>Publishes at once. Called before the node acquires its lease, so that the leader never sees the node without its interfaces.</summary>
     public void PublishNow()
     {
         if (ReadIfChanged() is { } current)
@@ -39,7 +39,7 @@ internal sealed class InterfacePublisher(
     {
         while (true)
         {
-            await _wake.WaitAsync(ResyncInterval, time, cancellationToken);
+            await _wake.NextAsync(ResyncInterval, time, cancellationToken);
             if (ReadIfChanged() is null)
                 continue;
             await Task.Delay(HoldDown, time, cancellationToken);

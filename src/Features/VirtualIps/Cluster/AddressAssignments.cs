@@ -31,7 +31,7 @@ public sealed partial class AddressAssignments : IReplicatedEntity<AddressAssign
     /// </summary>
     public static TimeSpan MaxFailoverTime { get; } = TimeSpan.FromSeconds(5);
 
-    public static ClusterStream<State> Stream { get; } = new(new AddressAssignments(), IsShared: true, ClusterAddresses.FirstEventLevel);
+    public static ClusterStream<State> Stream { get; } = new(new AddressAssignments(), IsShared: true);
 
     public static PersistenceId Id(string cluster) => new(PersistenceKind, cluster);
 
@@ -97,8 +97,6 @@ public sealed partial class AddressAssignments : IReplicatedEntity<AddressAssign
     }
 
     public string Kind => PersistenceKind;
-
-    public StreamKind StreamKind => StreamKind.Decision;
 
     public string StateManifest => "address-places-state/1";
 

@@ -20,10 +20,7 @@ public sealed class ClusterAddresses : IReplicatedEntity<ClusterAddresses.State>
 {
     public const string PersistenceKind = "addresses";
 
-    /// <summary>The event level (format version) that added this stream. Older agents don't read the stream, so it may be written mid-upgrade.</summary>
-    public const int FirstEventLevel = 2;
-
-    public static ClusterStream<State> Stream { get; } = new(new ClusterAddresses(), IsShared: false, FirstEventLevel);
+    public static ClusterStream<State> Stream { get; } = new(new ClusterAddresses(), IsShared: false);
 
     public static PersistenceId Id(string cluster) => new(PersistenceKind, cluster);
 
@@ -148,8 +145,6 @@ public sealed class ClusterAddresses : IReplicatedEntity<ClusterAddresses.State>
     }
 
     public string Kind => PersistenceKind;
-
-    public StreamKind StreamKind => StreamKind.Decision;
 
     public string StateManifest => "cluster-addresses-state/1";
 

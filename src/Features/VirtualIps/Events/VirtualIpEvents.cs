@@ -10,16 +10,16 @@ internal sealed class VirtualIpEvents : FeatureEvents
         [VirtualIpStreams.Addresses.SnapshotFormat, VirtualIpStreams.AddressAssignments.SnapshotFormat];
 
     public override void AddClusterEvents(EventCatalog.Builder events) => events
-        .Add("address-pool-set/1", VirtualIpEventJson.Default.AddressPoolSet, level: 2)
-        .Add("address-pool-removed/1", VirtualIpEventJson.Default.AddressPoolRemoved, level: 2)
-        .Add("address-given/1", VirtualIpEventJson.Default.VirtualIpAllocated, level: 2)
-        .Add("address-returned/1", VirtualIpEventJson.Default.VirtualIpReleased, level: 2)
-        .Add("addresses-rested/1", VirtualIpEventJson.Default.VirtualIpQuarantineEnded, level: 2)
-        .Add("address-nodes-changed/1", VirtualIpEventJson.Default.AddressNodesChanged, level: 2)
-        .Add("address-node-failed/1", VirtualIpEventJson.Default.AddressNodeFailed, level: 2)
-        .Add("address-node-returned/1", VirtualIpEventJson.Default.AddressNodeRecovered, level: 2)
-        .Add("addresses-placed/1", VirtualIpEventJson.Default.AddressesAssigned, level: 2)
-        .Add("addresses-left/1", VirtualIpEventJson.Default.AssignmentsRemoved, level: 2);
+        .Add("address-pool-set/1", VirtualIpEventJson.Default.AddressPoolSet)
+        .Add("address-pool-removed/1", VirtualIpEventJson.Default.AddressPoolRemoved)
+        .Add("address-given/1", VirtualIpEventJson.Default.VirtualIpAllocated)
+        .Add("address-returned/1", VirtualIpEventJson.Default.VirtualIpReleased)
+        .Add("addresses-rested/1", VirtualIpEventJson.Default.VirtualIpQuarantineEnded)
+        .Add("address-nodes-changed/1", VirtualIpEventJson.Default.AddressNodesChanged)
+        .Add("address-node-failed/1", VirtualIpEventJson.Default.AddressNodeFailed)
+        .Add("address-node-returned/1", VirtualIpEventJson.Default.AddressNodeRecovered)
+        .Add("addresses-placed/1", VirtualIpEventJson.Default.AddressesAssigned)
+        .Add("addresses-left/1", VirtualIpEventJson.Default.AssignmentsRemoved);
 }
 
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,

@@ -1,5 +1,3 @@
-using System.Collections.Immutable;
-
 namespace Fabric.WhatIf.Agent;
 
 /// <summary>Reports the effect that a change would have if it were applied. Can be called on any thread.</summary>
@@ -8,11 +6,6 @@ public interface IChangeEvaluator
     /// <param name="team">Null if the result may show the whole cluster.</param>
     /// <exception cref="WhatIfException">The change is invalid, or the cluster can't be read.</exception>
     Task<WhatIfResult> PredictAsync(ProposedChange change, DateTimeOffset since, TeamView? team, CancellationToken cancellationToken);
-
-    /// <summary>The same evaluation for the last day, with each pod's connections, and with the change's policies enforced even in audit mode.</summary>
-    /// <param name="deleted">Names of policies that would be deleted (<see cref="Policy.PolicyRef.MatchesName"/>).</param>
-    /// <inheritdoc cref="PredictAsync"/>
-    Task<PolicyTestResult> TestPoliciesAsync(ProposedChange change, ImmutableArray<string> deleted, TeamView? team, CancellationToken cancellationToken);
 }
 
 /// <summary>Thrown when a change can't be evaluated.</summary>

@@ -23,6 +23,6 @@ public sealed class WhatIfAgentFeature : AgentFeature
         if (!PolicyAgentFeature.Enforces(options))
             return;
         services.AddSingleton<RecordCollector>().AddSingleton<IChangeEvaluator>(s => new ChangeEvaluator(
-            s.GetRequiredService<IKubernetesApi>(), s.GetRequiredService<RecordCollector>(), options.NodeName, s.GetRequiredService<TimeProvider>()));
+            s.GetRequiredService<IKubernetesApi>(), s.GetRequiredService<RecordCollector>(), s.GetRequiredService<TimeProvider>()));
     }
 }

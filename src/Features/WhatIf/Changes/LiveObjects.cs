@@ -49,9 +49,8 @@ public sealed class LiveObjects
         foreach (var kind in EvaluatedKind.All.Where(kind => kind.Name is not (EvaluatedKind.Pod or EvaluatedKind.ReplicaSet or EvaluatedKind.Job)))
         {
             var query = kind.Role == KindRole.EndpointSlice ? s_manualSlices : ObjectQuery.All;
-            var mayBeForbidden = kind is { Role: KindRole.Workload } or { Role: KindRole.Policy, Group: EvaluatedKind.FabricGroup };
             var resource = ResourceOf(kind);
-            if (await TryAsync(() => resource.InServedVersionAsync(served => ForEachAsync(served, query, raw => live.Add(kind, raw, named))), mayBeForbidden))
+            if (await TryAsync(() => resource.InServedVersionAsync(served => ForEachAsync(served, query, raw => live.Add(kind, raw, named)))))
                 live.ListedKinds.Add(kind.Name);
             else if (kind.Role == KindRole.Policy)
                 await TryAsync(() => ThrowIfUnsupportedAsync(api, resource, cancellationToken), mayBeForbidden: true);
@@ -91,7 +90,6 @@ public sealed class LiveObjects
             throw unsupported;
     }
 
-    /// <param name="mayBeForbidden">The role of an earlier release does not permit reading workloads or TrafficPolicies.</param>
     /// <returns>False if the kind is not installed, or is forbidden.</returns>
     private static async Task<bool> TryAsync(Func<Task> read, bool mayBeForbidden = false)
     {

@@ -8,8 +8,10 @@ namespace Fabric.WhatIf;
 /// <param name="Drained">The nodes that would be drained.</param>
 /// <param name="Others">The objects of kinds that are not evaluated. With a base, only those that differ from it.</param>
 /// <param name="HasBase">Whether the previous version of the manifests is known.</param>
+/// <param name="Enforces">Whether its policies count as enforced even in audit mode.</param>
 public sealed record ProposedChange(
-    string Namespace, ImmutableArray<ProposedObject> Objects, ImmutableArray<string> Drained, ImmutableArray<OtherObject> Others, bool HasBase = false)
+    string Namespace, ImmutableArray<ProposedObject> Objects, ImmutableArray<string> Drained, ImmutableArray<OtherObject> Others, bool HasBase = false,
+    bool Enforces = false)
 {
     /// <summary>The API server accepts objects of up to 1.5 MiB, and a change may have thousands of smaller ones.</summary>
     public const int MaxBytes = 8 << 20;

@@ -21,18 +21,6 @@ internal sealed class WhatIfClient(AgentClient agent, TeamScope? team = null)
         return (await agent.PostAsync(path, WhatIfJson.Default.WhatIfResult, cancellationToken, s_timeout, body)).Answer;
     }
 
-    /// <param name="deleted">Names of policies that would be deleted.</param>
-    /// <param name="ns">The namespace of objects that specify none.</param>
-    /// <returns>The agent's response, both raw and decoded.</returns>
-    /// <exception cref="CommandException">No agent responded, or the response is an error.</exception>
-    public async Task<(byte[] Body, PolicyTestResult Answer)> TestPoliciesAsync(
-        PolicyTestInput input, IEnumerable<string> deleted, string ns, CancellationToken cancellationToken)
-    {
-        using var body = BodyOf(input.Objects.IsEmpty ? [] : input.ToJson());
-        var path = $"{WhatIfPaths.TestPolicies}?{ScopeOf(ns)}{string.Concat(deleted.Select(name => $"&delete={Uri.EscapeDataString(name)}"))}";
-        return await agent.PostAsync(path, WhatIfJson.Default.PolicyTestResult, cancellationToken, s_timeout, body);
-    }
-
     private static ByteArrayContent BodyOf(byte[] json) => json.Length > ProposedChange.MaxBytes
         ? throw new CommandException(ExitCode.Usage, $"the change has more than {ProposedChange.MaxBytes >> 20} MiB: evaluate fewer objects at once")
         : new ByteArrayContent(json) { Headers = { ContentType = new MediaTypeHeaderValue("application/json") } };

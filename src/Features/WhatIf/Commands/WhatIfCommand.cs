@@ -33,6 +33,7 @@ internal sealed class WhatIfCommand(CommonOptions common)
 
     private readonly Option<string[]> _drained = new("--drain") { Description = "A node that would be drained", HelpName = "NODE" };
 
+    private readonly Option<bool> _enforce = new("--enforce") { Description = "Evaluate the files' policies as enforced, even in audit mode" };
     private readonly NamespaceOptions _namespaces = new(common, NamespaceUse.Manifests);
 
     private readonly Option<string?> _since = new("--since")
@@ -60,7 +61,7 @@ internal sealed class WhatIfCommand(CommonOptions common)
     [
         "fabric what-if -f new/ --base old/",
         "helm template shop ./chart -n shop | fabric what-if -n shop -f - --base <(helm get manifest shop -n shop)",
-        "fabric what-if --delete service/db -n shop", "fabric what-if --drain node-b",
+        "fabric what-if --delete service/db -n shop", "fabric what-if --drain node-b", "fabric what-if -f policy.yaml --enforce",
         "fabric what-if -f new/ --base old/ --accept accepted.yaml --fail-on opened -o markdown",
     ];
 
@@ -102,7 +103,7 @@ internal sealed class WhatIfCommand(CommonOptions common)
             Exit code {ExitCode.WouldBlock}: a connection would break. {ExitCode.Unreachable}: none is known to, but one is undecided or records are missing.
             """)
         {
-            _files, _base, _deleted, _drained, _since, _accept, _failOn, _output, _recursive, _input,
+            _files, _base, _deleted, _drained, _enforce, _since, _accept, _failOn, _output, _recursive, _input,
         };
         _namespaces.AddTo(command);
         command.SetAction(RunAsync);
@@ -162,7 +163,7 @@ internal sealed class WhatIfCommand(CommonOptions common)
         if (files.Length > 0 && (proposed.IsEmpty ? old.IsEmpty : proposed.All(manifest => manifest.Id.Kind == Manifests.NoKind)))
             throw new CommandException(ExitCode.Usage, $"there is no object in {string.Join(", ", files)}: check the command that renders the manifests");
         var change = ManifestComparison.Compare(ns, proposed, old.IsEmpty ? null : old, deleted, drained);
-        return new WhatIfInput(change, await ReadAcceptedAsync(parsed, cancellationToken));
+        return new WhatIfInput(change with { Enforces = parsed.GetValue(_enforce) }, await ReadAcceptedAsync(parsed, cancellationToken));
     }
 
     private async Task<ImmutableArray<Acceptance>> ReadAcceptedAsync(ParseResult parsed, CancellationToken cancellationToken)

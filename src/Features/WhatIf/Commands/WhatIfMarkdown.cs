@@ -27,6 +27,7 @@ internal static partial class WhatIfMarkdown
         if (WhatIfText.RemedyForMissing(result) is { } remedy)
             lines.AddRange([$"Remedy: {Code(remedy)}", ""]);
         lines.AddRange(Folded("Accepted", [.. WhatIfText.Accepted(result)]));
+        lines.AddRange(Folded("Selects no pod", WhatIfText.UnusedPolicies(result)));
         lines.AddRange(Folded("Not evaluated", [.. result.NotEvaluated.Select(WhatIfText.Describe)]));
         lines.AddRange(Folded("Not known", [.. result.Limits]));
         // Each block ends with an empty line, which the last one does not need.

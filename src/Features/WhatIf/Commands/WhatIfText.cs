@@ -46,6 +46,13 @@ internal static class WhatIfText
         + string.Create(CultureInfo.InvariantCulture,
             $"{Count(result.Nodes, "node")}, in the {Humanize.Duration(result.At - result.Since)} since {result.Since.UtcDateTime:yyyy-MM-dd HH:mm} UTC");
 
+    public static string Describe(ChangedObject change) =>
+        $"{change.File}: {change.Id} is {change.Action}{(change.Pods is { } pods ? $", and selects {Count(pods, "pod")}" : "")}";
+
+    /// <summary>Such a policy breaks nothing, but its selector is probably a mistake.</summary>
+    public static string[] UnusedPolicies(WhatIfResult result) =>
+        [.. result.Changes.Where(change => change.Pods == 0).Select(change => $"{change.File}: {change.Id}")];
+
     public static string Describe(OtherObject other) => $"{other.File}: {other.Id}{(other.Field is null ? $" is {other.Action}" : $": {other.Field} changes")}";
 
     public static string Describe(MissingRecords missing) =>

@@ -20,8 +20,9 @@ internal static class WhatIfView
         }
         WriteList("Accepted", [.. WhatIfText.Accepted(result)]);
         WriteList("Missing records", [.. result.Missing.Select(WhatIfText.Describe)], WhatIfText.RemedyForMissing(result));
+        WriteList("Selects no pod", WhatIfText.UnusedPolicies(result));
         WriteList("Not evaluated", [.. result.NotEvaluated.Select(WhatIfText.Describe)]);
-        WriteList("Changed", showsAll ? [.. result.Changes.Select(change => $"{change.File}: {change.Id} is {change.Action}")] : []);
+        WriteList("Changed", showsAll ? [.. result.Changes.Select(WhatIfText.Describe)] : []);
         WriteList("Not known", [.. result.Limits]);
         if (!result.Changes.IsEmpty)
             output.WriteLine(WhatIfText.Coverage(result));

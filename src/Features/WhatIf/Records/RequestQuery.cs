@@ -5,10 +5,10 @@ using Fabric.Messages;
 namespace Fabric.WhatIf;
 
 /// <summary>Asks a node for the connections that a change may affect.</summary>
+/// <remarks>One pod stands for its interchangeable siblings, and connections that never succeeded are left out.</remarks>
 /// <param name="Namespaces">The namespaces of the pods and Services whose connections are wanted; null for all.</param>
-/// <param name="IsByWorkload">Whether one pod stands for its interchangeable siblings, and connections that never succeeded are left out.</param>
 /// <param name="Limit">The maximum number of requests.</param>
-public sealed record RequestQuery(DateTimeOffset Since, ImmutableHashSet<string>? Namespaces, bool IsByWorkload, int Limit)
+public sealed record RequestQuery(DateTimeOffset Since, ImmutableHashSet<string>? Namespaces, int Limit)
 {
     /// <summary>A query must fit into one message. With more namespaces it is simpler to ask for all.</summary>
     private const int MaxNamespaces = 500;
@@ -18,7 +18,7 @@ public sealed record RequestQuery(DateTimeOffset Since, ImmutableHashSet<string>
     /// <summary>Whether a flow may concern one of the namespaces.</summary>
     public bool Includes(TrafficFlow flow) => Namespaces is null || FlowNamespaces.Of(flow)?.Any(Namespaces.Contains) != false;
 
-    public string ToPath() => $"{WhatIfPaths.Requests}?since={Rfc3339TimeConverter.Text(Since)}&limit={Limit}{(IsByWorkload ? "&by=workload" : "")}"
+    public string ToPath() => $"{WhatIfPaths.Requests}?since={Rfc3339TimeConverter.Text(Since)}&limit={Limit}&by=workload"
         + (Namespaces is not { Count: <= MaxNamespaces } ? "" : string.Concat(Namespaces.Order(StringComparer.Ordinal).DefaultIfEmpty("-")
             .Select(ns => $"&in={Uri.EscapeDataString(ns)}")));
 }

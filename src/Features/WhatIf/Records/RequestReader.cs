@@ -18,7 +18,7 @@ public static class RequestReader
         var wanted = new TrafficQuery(query.Since, null, TrafficFilter.All)
         {
             Limit = TrafficQuery.MaxLimit, Where = flow => IsWanted(flow, query),
-            WhereSums = (counts, outcomes) => !(query.IsByWorkload && NeverSucceeded(counts, outcomes)),
+            WhereSums = (counts, outcomes) => !NeverSucceeded(counts, outcomes),
             WhereLoss = query.Namespaces is { } namespaces ? LossScope.Involving(namespaces) : null,
         };
         var traffic = TrafficReader.Read(path, node, wanted, cancellationToken);
@@ -31,10 +31,9 @@ public static class RequestReader
     public static NodeRequests Reduce(
         TrafficResult traffic, IReadOnlyCollection<RecordedPod> stored, DateTimeOffset start, RequestQuery query, Func<TrafficFlow, bool> isOpen, DnsIndex? dns)
     {
-        var records = traffic.Records.Where(record => IsWanted(record.Flow, query) && !(query.IsByWorkload && NeverSucceeded(record))).ToImmutableArray();
-        var requests = records.GroupBy(record => WithoutDetails(record.Flow), (flow, same) => RequestOf(flow, [.. same], isOpen, dns));
-        if (query.IsByWorkload)
-            requests = requests.GroupBy(WorkloadKeyOf, (_, same) => Merge([.. same]));
+        var records = traffic.Records.Where(record => IsWanted(record.Flow, query) && !NeverSucceeded(record)).ToImmutableArray();
+        var requests = records.GroupBy(record => WithoutDetails(record.Flow), (flow, same) => RequestOf(flow, [.. same], isOpen, dns))
+            .GroupBy(WorkloadKeyOf, (_, same) => Merge([.. same]));
         var all = requests.OrderByDescending(request => request.Open).ThenByDescending(request => request.Last).ToList();
         ImmutableArray<RecordedRequest> kept = [.. all.Take(query.Limit)];
         var omitted = traffic.Omitted + all.Count - kept.Length;

@@ -25,7 +25,8 @@ public sealed record WhatIfResult(
     ImmutableArray<string> Limits);
 
 /// <param name="Action">added, changed, reverted, deleted or drained.</param>
-public sealed record ChangedObject(ObjectId Id, string File, string Action);
+/// <param name="Pods">How many pods a policy would select; null for other objects, and for a deleted policy.</param>
+public sealed record ChangedObject(ObjectId Id, string File, string Action, int? Pods = null);
 
 /// <param name="Accepted">The reason in the file of accepted findings; null unless that lists the node.</param>
 /// <param name="GapSeconds">How long the node recorded nothing, in total; null if its records are missing for another reason.</param>
@@ -84,7 +85,6 @@ public sealed record ResponsibleField(string File, ObjectId Object, string Actio
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, RespectNullableAnnotations = true,
     RespectRequiredConstructorParameters = true, Converters = [typeof(Rfc3339TimeConverter)])]
 [JsonSerializable(typeof(WhatIfResult))]
-[JsonSerializable(typeof(PolicyTestResult))]
 [JsonSerializable(typeof(ProposedChange))]
 [JsonSerializable(typeof(WhatIfInput))]
 public sealed partial class WhatIfJson : JsonSerializerContext;

@@ -43,7 +43,7 @@ public sealed record UpgradeInput(
                 return (NodeRequests.None(node, members.At, error), []);
             try
             {
-                var withoutRequests = new RequestQuery(since, [], IsByWorkload: true, Limit: 0).ToPath();
+                var withoutRequests = new RequestQuery(since, [], Limit: 0).ToPath();
                 var (_, records) = await agent.GetAsync(PathAt(node, withoutRequests), RequestJson.Default.NodeRequests, cancellationToken);
                 var (_, lastDay) = await agent.GetAsync(
                     PathAt(node, $"{PolicyPaths.Connections}?most=0"), PolicyResultJson.Default.ConnectionsResult, cancellationToken);

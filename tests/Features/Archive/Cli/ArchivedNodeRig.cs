@@ -103,7 +103,7 @@ internal sealed class ArchivedNodeRig : TimeProvider, IAsyncDisposable
         {
             var outcomes = TrafficOutcomes.Of(TrafficOutcome.Unanswered, new OutcomeCount(_count, late, late));
             writer.Write(
-                [Flows.Record(denied, at: now), Flows.Record(Flows.Direct, _count, at: late) with { Outcomes = outcomes }],
+                [Flows.Record(denied, at: now), Flows.Record(Flows.Direct, _count + 1, at: late) with { Outcomes = outcomes }],
                 [new TrafficLoss(Node.Name, TrafficLossKind.Events, now, now, 1)], now);
         }
         Clock.Pass(time);

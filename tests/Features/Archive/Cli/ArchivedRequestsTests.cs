@@ -27,6 +27,6 @@ public sealed class ArchivedRequestsTests : IDisposable
         Assert.All([week, recent], node => Assert.Equal((null, 1), (node.Fault, node.Requests.Length)));
 
         async Task<NodeRequests> ReadAsync(DateTimeOffset since) => ArchivedRequests.ReadRestored(
-            await rig.RestoreAsync(since), new RequestQuery(since, null, IsByWorkload: false, Limit: 10), rig.Clock.Now, default);
+            await rig.RestoreAsync(since), new RequestQuery(since, null, Limit: 10), rig.Clock.Now, default);
     }
 }

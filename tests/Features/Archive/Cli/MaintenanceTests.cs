@@ -109,11 +109,8 @@ public sealed class MaintenanceTests : IAsyncLifetime
     }
 
     [Fact]
-    public void An_earlier_server_reports_nothing_and_a_strange_reason_is_replaced()
-    {
-        Assert.Null(ServerCondition.Parse([]));
+    public void A_strange_reason_is_replaced() =>
         Assert.Equal("Failing", ServerCondition.Parse([.. """{"faults": [{"reason": "a b", "message": "c"}]}"""u8])!.Condition.Reason);
-    }
 
     [Fact]
     public void A_merge_does_not_hold_unpacked_records_in_memory()

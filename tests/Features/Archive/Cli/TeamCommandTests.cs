@@ -9,7 +9,7 @@ public sealed class TeamCommandTests
     private static readonly TeamScope s_team = new("shop", new DateTimeOffset(2026, 5, 4, 0, 0, 0, TimeSpan.Zero), TimeSpan.FromDays(7));
 
     [Theory]
-    [InlineData("", "you can run domains, observe, policies, policy suggest, policy test, what-if, why")]
+    [InlineData("", "you can run domains, observe, policies, policy suggest, what-if, why")]
     [InlineData("events", "you can run")]
     [InlineData("relay", "you can run")]
     [InlineData("check", "you can run")]
@@ -20,8 +20,8 @@ public sealed class TeamCommandTests
     [InlineData("policies -A", "--all-namespaces is not available")]
     [InlineData("why --journal journal.db", "--journal is not available")]
     [InlineData("--admin-socket other observe", "--admin-socket is not available")]
-    [InlineData("policy test --admin-socket=other --delete a", "--admin-socket is not available")]
-    [InlineData("policy test -f policy.yaml", "the files were not sent")]
+    [InlineData("what-if --admin-socket=other --input", "--admin-socket is not available")]
+    [InlineData("what-if -f policy.yaml", "--filename is not available")]
     [InlineData("observe -n other", "this query is limited to namespace shop")]
     [InlineData("policy suggest -nother", "this query is limited to namespace shop")]
     [InlineData("why web db --since #5", "give --since and --until a time")]

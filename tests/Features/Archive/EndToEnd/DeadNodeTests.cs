@@ -91,9 +91,9 @@ public sealed class DeadNodeTests(ArchiveLab lab, ITestOutputHelper output) : IC
         var pod = $"{scene.Ns}/{Scene.FirstClient}";
         await MustSayAsync($"^✗ .*when its pod ended: NetworkPolicy {scene.Ns}/lock denies it[^$]*its history ends at", "why", "deploy/web", "svc/db", "-n", scene.Ns);
         await MustSayAsync($"NetworkPolicy {scene.Ns}/lock denies it", "why", "-n", scene.Ns);
-        await MustSayAsync($"would be allowed again[^$]*{pod} ", "policy", "test", "--delete", $"{scene.Ns}/lock");
+        await MustSayAsync($"✗ {scene.Ns}/web → Service {scene.Ns}/db", "what-if", "--delete", "service/db", "-n", scene.Ns);
         await MustSayAsync($"{pod} +{Dead} ", "ip", "history", $"{scene.AddressOf(Scene.FirstClient)}");
-        await MustSayAsync($"{scene.AddressOf(Scene.FirstClient)}", "events", "--pod", pod);
+        await MustSayAsync($"{scene.AddressOf(Scene.FirstClient)}", "events", pod);
         await MustSayAsync($"{scene.AddressOf(Scene.FirstClient)}", "explain", "port", pod);
     }
 
@@ -102,7 +102,7 @@ public sealed class DeadNodeTests(ArchiveLab lab, ITestOutputHelper output) : IC
         lab.History!.Kill();
         await MustSayAsync($"the history of node {Dead} is missing: it left the cluster at[^$]*can't be reached", "observe", "--since", "1h", "--verdict", "denied");
         await MustSayAsync($"The history of node {Dead} is missing", "why", "-A");
-        await MustSayAsync($"that left in the last day are missing: {Dead}", "policy", "test", "--delete", $"{ns}/lock");
+        await MustSayAsync($"node {Dead}: it has left the cluster", "what-if", "--delete", "service/db", "-n", ns);
         using (var pod = await lab.First.AddPodAsync(ipv6: true))
             lab.First.Namespace.MustPing(pod.Address);
         lab.StartHistory();

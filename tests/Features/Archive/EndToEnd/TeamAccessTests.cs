@@ -69,7 +69,6 @@ public sealed class TeamAccessTests(TeamLab lab, ITestOutputHelper output) : ICl
         await MustSayAsync(user, $"--node {node} ports", 0, "kube-system/coredns");
         await MustSayAsync(user, $"explain port {scene.Ns}/db-0", 0, $"{scene.AddressOf("db-0")}");
         await MustSayAsync(user, $"--node {lab.Second.Lab.Name} policies --at now", 0, $"{scene.Ns}/lock");
-        await MustSayAsync(user, $"policy test --delete {scene.Ns}/lock", 0, "would be allowed again");
         await MustSayAsync(user, $"what-if --delete netpol/lock -n {scene.Ns} --fail-on opened", 4, $"\\+ any pod → {scene.Ns}/db-0 all ports");
         foreach (var change in new[] { $"node drain {node}", $"node remove {node} --force", "upgrade finalize", "network delete blue", "encryption rotate --all" })
             await MustSayAsync(user, change, 1, "your access is read-only");

@@ -109,10 +109,8 @@ public sealed class TeamIsolationTests(TeamLab lab, ITestOutputHelper output) : 
         await MustSayAsync("policy suggest", $"kubernetes.io/metadata.name: .?{_other.Ns}[^$]*allows all pods of namespace {_other.Ns}");
 
         await File.WriteAllTextAsync(Path.Combine(lab.Cluster.Folder, "suggested.yaml"), (await RunAsync("policy suggest")).Stdout);
-        await MustSayAsync("policy test -f suggested.yaml", "none would be cut");
         await File.WriteAllTextAsync(Path.Combine(lab.Cluster.Folder, "deny.yaml"),
             "{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {name: deny}, spec: {podSelector: {}, policyTypes: [Ingress, Egress]}}");
-        await MustSayAsync("policy test -f deny.yaml", $"would be cut[^$]*{_other.Ns}/vault +{_own.Ns}/db-0");
         await MustSayAsync("what-if -f deny.yaml", $"would break[^$]*✗ {_other.Ns}/vault → {_own.Ns}/db-0 tcp/[^$]*deny.yaml: NetworkPolicy {_own.Ns}/deny");
         await MustSayAsync("what-if --delete service/db", $"✗ {_own.Ns}/{Scene.FirstClient} → Service {_own.Ns}/db tcp/\\d+: the Service is deleted");
         await MustSayAsync("what-if -f suggested.yaml", "✓ no recorded connection would break");
@@ -137,7 +135,7 @@ public sealed class TeamIsolationTests(TeamLab lab, ITestOutputHelper output) : 
         await MustSayAsync("observe --since 1h --verdict denied --why", "✗ .* denies it");
         await MustSayAsync("policies", $"guard-{_own.Ns} .*not shown");
         await MustSayAsync("policies lock --at now", $"NetworkPolicy {_own.Ns}/lock");
-        await MustSayAsync("policy test --delete lock", "would be allowed again");
+        await MustSayAsync("what-if --delete netpol/lock", "\\+ any pod → ");
         await MustSayAsync($"why {_other.AddressOf(Stranger)} {_other.AddressOf(Peer)} -p 8080", "Neither .* is in namespace");
         await MustSayAsync($"why neighbor {_other.AddressOf(Peer)} -p 8080", "No attempt .* was recorded");
         await MustSayAsync($"why {Marker[..4]} db", "no pod, workload or Service");
@@ -151,7 +149,7 @@ public sealed class TeamIsolationTests(TeamLab lab, ITestOutputHelper output) : 
         [
             $"why deploy/web {_other.Ns}/{Stranger}", $"why {_other.Ns}/sts/{Marker}", $"why deploy/web {_other.Ns}/svc/{Marker}-idle",
             $"why deploy/web {Marker}-idle.{_other.Ns}.svc", $"observe --since 1h --domain {Marker}.example.test", $"observe --since 1h --service {Marker}",
-            $"observe --since 1h --pod {Peer}", $"policies {_other.Ns}/{Marker}", $"domains {Marker}.example.test", $"policy test --delete {_other.Ns}/{Marker}",
+            $"observe --since 1h --pod {Peer}", $"policies {_other.Ns}/{Marker}", $"domains {Marker}.example.test", $"what-if --delete netpol/{_other.Ns}/{Marker}",
             $"what-if --delete service/{Marker}", $"what-if --delete service/{_other.Ns}/{Marker}",
         ];
         foreach (var guess in guesses)

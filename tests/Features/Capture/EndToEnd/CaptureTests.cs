@@ -100,7 +100,7 @@ public sealed class CaptureTests(IncidentLab lab)
             await DomainLab.UntilAsync(async () =>
             {
                 Assert.False(await scene.TryAsync());
-                var why = (await FabricTool.RunAsync(scene.Near, "why", "deploy/web", $"{server}", "-n", scene.Ns, "-o", "json", "--no-confirm")).Json["diagnosis"]!;
+                var why = (await FabricTool.RunAsync(scene.Near, "why", "deploy/web", $"{server}", "-n", scene.Ns, "-o", "json")).Json["diagnosis"]!;
                 command = (string?)why["nextStep"]?["command"];
                 return (string?)why["status"] == "fails";
             }, "why reports the failure");

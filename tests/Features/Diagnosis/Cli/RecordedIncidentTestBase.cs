@@ -63,7 +63,7 @@ public abstract class RecordedIncidentTestBase : IAsyncLifetime
     /// <returns>The status, and each incident's cause, minutes and attempts.</returns>
     private protected async Task<string> DiagnoseAsync(params string[] question)
     {
-        var run = await AskAsync([.. question is [] ? ["deploy/web", "sts/db"] : question, "-o", "json", "--no-confirm"]);
+        var run = await AskAsync([.. question is [] ? ["deploy/web", "sts/db"] : question, "-o", "json"]);
         var answer = JsonNode.Parse(run.Stdout)!["diagnosis"]!;
         var incidents = answer["incidents"]!.AsArray().Select(i => $", {i!["cause"]} {Minute(i["from"])}-{Minute(i["to"])} {i["attempts"]}");
         return $"{answer["status"]}{string.Concat(incidents)}";

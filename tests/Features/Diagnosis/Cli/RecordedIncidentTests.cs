@@ -71,7 +71,7 @@ public sealed class RecordedIncidentTests : RecordedIncidentTestBase
         Assert.Matches(@"node-a lagged from .*02:02:00 to .*02:04:00, so changes of network policies took effect late", await AnswerAsync("sts/db"));
         Assert.DoesNotContain("it lags", await AnswerAsync(), StringComparison.Ordinal);
 
-        async Task<string> AnswerAsync(params string[] target) => (await AskAsync(["deploy/web", .. target, "-o", "json", "--no-confirm"])).Stdout;
+        async Task<string> AnswerAsync(params string[] target) => (await AskAsync(["deploy/web", .. target, "-o", "json"])).Stdout;
     }
 
     [Fact]
@@ -95,7 +95,7 @@ public sealed class RecordedIncidentTests : RecordedIncidentTestBase
         await RecordAsync(EvidenceRecorded.Empty with { Changes = changes, Lags = [new LagRecord(began, ["flows"]) with { To = Clock.Now }] });
         Attempt(TrafficOutcome.Unanswered, NodeA);
 
-        Assert.Contains("metadata.labels.app: web → shop", (await AskAsync("deploy/web", "sts/db", "--no-confirm")).Stdout, StringComparison.Ordinal);
+        Assert.Contains("metadata.labels.app: web → shop", (await AskAsync("deploy/web", "sts/db")).Stdout, StringComparison.Ordinal);
     }
 
     [Theory]

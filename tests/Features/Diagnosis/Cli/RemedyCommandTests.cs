@@ -77,7 +77,7 @@ public sealed partial class RemedyCommandTests(RemedyCluster cluster) : Workload
         RecordLabels(NodeB, Flow.Target);
         var (expected, arrange) = s_incidents[incident];
 
-        var run = await AskAsync([.. await arrange(this), "-o", "json", "--no-confirm"]);
+        var run = await AskAsync([.. await arrange(this), "-o", "json"]);
 
         var command = $"{JsonNode.Parse(run.Stdout)!["diagnosis"]!["incidents"]!.AsArray().FirstOrDefault()?["remedy"]?["command"]}";
         Assert.True(command.Contains(expected, StringComparison.Ordinal), run.Stdout);

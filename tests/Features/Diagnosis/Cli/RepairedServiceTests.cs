@@ -62,6 +62,6 @@ public sealed class RepairedServiceTests : WorkloadIncidentTestBase
     private async Task<string> AskLaterAsync()
     {
         PassMinutes(1);
-        return (await AskAsync("deploy/web", "svc/db", "--verbose", "--no-confirm")).Stdout;
+        return (await AskAsync("deploy/web", "svc/db", "--verbose")).Stdout;
     }
 }

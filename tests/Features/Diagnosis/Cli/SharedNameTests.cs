@@ -63,7 +63,6 @@ public sealed class SharedNameTests : WorkloadIncidentTestBase
 
     [Theory]
     [InlineData("trace svc/db deploy/web -n shop", 2, "SRC 'svc/db' is a Service: name a pod (shop/web-0), a workload (deploy/web), a node")]
-    [InlineData("events --pod svc/db", 2, "'svc/db' is a Service: name a pod")]
     [InlineData("events svc/db", 1, "no Service default/db is known")]
     [InlineData("events svc/db -A", 2, "svc/db can't be looked up in all namespaces")]
     [InlineData("trace web db -A", 2, "'web' can't be looked up in all namespaces")]

@@ -98,7 +98,7 @@ internal sealed class ClientOracle(SteadyClient client, Scene scene, string[] qu
         await askers.WaitAsync();
         try
         {
-            _answer = (await FabricTool.RunAsync(scene.Near, ["why", .. Arguments, "-o", "json", "--no-confirm"])).Json["diagnosis"]!;
+            _answer = (await FabricTool.RunAsync(scene.Near, ["why", .. Arguments, "-o", "json"])).Json["diagnosis"]!;
         }
         finally
         {

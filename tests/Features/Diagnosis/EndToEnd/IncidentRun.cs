@@ -101,7 +101,7 @@ internal sealed class IncidentRun(Scene scene, ITestOutputHelper output)
             await LabWait.UntilAsync(async () =>
             {
                 await attempt();
-                var run = await AskAsync([.. question, "-o", "json", "--no-confirm"]);
+                var run = await AskAsync([.. question, "-o", "json"]);
                 return run.Stdout.Length > 0 && holds(_answer = run.Json["diagnosis"]!);
             }, $"fabric why {string.Join(' ', question)} on {scene.Near.Lab.Name} {what}", s_deadline);
         }

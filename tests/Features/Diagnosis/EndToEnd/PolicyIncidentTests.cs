@@ -213,7 +213,7 @@ public sealed class PolicyIncidentTests(IncidentLab lab, ITestOutputHelper outpu
             ($"explain drop {ns}/web svc/db", "✗ "),
             ($"explain drop {ns}/web db-0:{Scene.TargetPort}", $"NetworkPolicy {ns}/lock"),
             ($"observe sts/db -A --since 10m --address {scene.AddressOf("db-0")}", server),
-            ($"events sts/db -n {ns} -n 100", server),
+            ($"events sts/db -n {ns} --limit 100", server),
             ($"events svc/db -n {ns}", server),
             ($"timeline {ns}/sts/db", server),
             ($"policies {ns}/db", $"NetworkPolicy {ns}/lock"),

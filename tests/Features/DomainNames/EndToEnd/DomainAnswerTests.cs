@@ -227,7 +227,7 @@ public sealed class DomainAnswerTests(DomainLab lab)
         Assert.True(await neighbor.ReachesAsync(Address(1, v6: false)));
         Assert.Contains("fabric_dns_evictions_total{limit=\"addresses\"} 1000\n", Metrics(lab.Second), StringComparison.Ordinal);
         Assert.Contains($"pod {pod.Name} had DNS answers evicted", await pod.FabricAsync("status"), StringComparison.Ordinal);
-        await UntilAsync(async () => (await pod.FabricAsync("why", pod.Name, "198.18.0.1", "--no-confirm"))
+        await UntilAsync(async () => (await pod.FabricAsync("why", pod.Name, "198.18.0.1"))
             .Contains("The answer for bucket.s3.test was evicted at", StringComparison.Ordinal), "why names the eviction");
     });
 

@@ -46,12 +46,12 @@ public sealed class DomainLifetimeTests(DomainLab lab)
         var deniedAt = Now();
         // A command may take longer than the answer is valid, so this time comes from the journal.
         using var why = JsonDocument.Parse(await WhyAsync(pod, address, "-o", "json"));
-        var allowedAt = why.RootElement.GetProperty("flips").EnumerateArray().Last(flip => flip.GetProperty("isForBetter").GetBoolean())
-            .GetProperty("time").GetString()!;
+        var expiredAt = why.RootElement.GetProperty("diagnosis").GetProperty("incidents")[0].GetProperty("from").GetDateTimeOffset();
+        var allowedAt = Rfc3339TimeConverter.Text(expiredAt.AddMilliseconds(-1));
 
         Assert.True(await EchoesAsync(connection));
         AssertSays($"allowed by NetworkPolicy {pod.Name}, egress-domains, for short.test: resolver {Scripted(v6)} answered short.test with {address} at .*TTL 0 s",
-            await WhyAsync(pod, address, "--until", allowedAt));
+            await pod.FabricAsync("trace", pod.Ip(v6), $"{address}", "--port", "7", "--at", allowedAt));
         AssertSays(@"(?s)for short.test expired .*raise --dns-grace-period.*the answer had expired [\d.]+ ?m?s earlier", await WhyAsync(pod, address, "--until", deniedAt));
         AssertSays($"(?s)resolve an allowed name before it connects.*no DNS answer with {Address(21, v6)} was seen for this pod",
             await WhyAsync(pod, Address(21, v6)));
@@ -202,9 +202,9 @@ public sealed class DomainLifetimeTests(DomainLab lab)
         AssertSays("egress-domains: .?api.example.test:7, www.example.test:7", suggested);
         Assert.DoesNotContain("198.18", suggested, StringComparison.Ordinal);
         await File.WriteAllTextAsync(file, suggested);
-        Assert.DoesNotContain("example.test", await pod.FabricAsync("policy", "test", "-f", file), StringComparison.Ordinal);
+        Assert.DoesNotContain("example.test", await pod.FabricAsync("what-if", "-f", file), StringComparison.Ordinal);
         await File.WriteAllTextAsync(file, suggested.Replace("api.example.test:7, ", "", StringComparison.Ordinal));
-        Assert.Contains("api.example.test", (await FabricTool.RunAsync(lab.Second, "policy", "test", "-f", file)).MustEndWith(4).Stdout, StringComparison.Ordinal);
+        Assert.Contains("api.example.test", (await FabricTool.RunAsync(lab.Second, "what-if", "-f", file)).MustEndWith(4).Stdout, StringComparison.Ordinal);
 
         await pod.AllowAsync("*.example.test");
         Assert.True(await pod.ReachesAsync(Address(1, v6: false)), "an answer from before the rule counts");
@@ -221,7 +221,7 @@ public sealed class DomainLifetimeTests(DomainLab lab)
     private static string Now() => Rfc3339TimeConverter.Text(DateTimeOffset.UtcNow);
 
     private static Task<string> WhyAsync(DomainPod pod, IPAddress target, params string[] more) =>
-        pod.FabricAsync(["why", pod.Ip(target.AddressFamily == AddressFamily.InterNetworkV6), $"{target}", "--port", "7", "--no-confirm", "-v", .. more]);
+        pod.FabricAsync(["why", pod.Ip(target.AddressFamily == AddressFamily.InterNetworkV6), $"{target}", "--port", "7", "-v", .. more]);
 
     private static async Task<bool> EchoesAsync(Socket connection, TimeSpan? within = null)
     {

@@ -28,14 +28,14 @@ public sealed class EgressRoutesTests
         Assert.Empty(EgressRoutes.Reconcile(host, egress));
         Assert.Contains($"via {secondRouter} dev {Second}", RouteOf(egress[0]), StringComparison.Ordinal);
         Assert.Contains($"via {firstRouter}", RouteOf(egress[1]), StringComparison.Ordinal);
-        var own = Assert.Single(host.ListRules());
-        Assert.Equal(MarkRule.KernelProtocol, own.Protocol);
+        var own = Assert.Single(host.ListOwnRules(rule => rule.Mark != 0));
+        Assert.Equal(RoutingRule.KernelProtocol, own.Protocol);
         host.DeleteRule(own);
         host.AddRule(own with { Protocol = 0 });
         EgressRoutes.Reconcile(host, egress);
-        Assert.Equal([own], host.ListRules());
+        Assert.Equal([own], host.ListOwnRules(rule => rule.Mark != 0));
         Assert.Single(EgressRoutes.Reconcile(host, []));
-        Assert.Empty(host.ListRules());
+        Assert.Empty(host.ListOwnRules(rule => rule.Mark != 0));
         Assert.Empty(host.ListRoutes(own.Family, own.Table));
 
         string RouteOf(NodeEgress one) => bench.Machine.Ip("route", "get", far, "mark", $"{one.Mark}");

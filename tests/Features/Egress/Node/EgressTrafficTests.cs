@@ -132,8 +132,8 @@ public sealed class EgressTrafficTests(PipelineLab lab) : IClassFixture<Pipeline
         // The host answers only after what came before it.
         Assert.StartsWith("host1 ", await LabTraffic.AskAsync(lab.Pod1A.Namespace, lab.Node1.Address, 9090), StringComparison.Ordinal);
         using (var host = NetworkNamespace.Open(lab.Node1.Namespace.NetnsPath))
-        using (var connections = HostConnections.OpenIn(host))
-            Assert.NotEqual(0, connections.Forget(IPAddress.Parse(lab.Pod1A.V4)));
+        using (var connections = host.Run(HostConnections.Open))
+            Assert.NotEqual(0, connections.ForgetInZones([(0, IPAddress.Parse(lab.Pod1A.V4))]));
         Assert.Equal($"third {Egresses.Address4}", await SendAsync("third"));
 
         async Task<string> SendAsync(string text)

@@ -46,8 +46,8 @@ public sealed class RecordedVerdictTests
             {
                 var (source, target) = TrafficFormat.EndpointArguments(record.Flow);
                 var question = new PacketQuery(End(source), End(target), PacketProtocol.Tcp, 5432, IsEstablished: false);
-                var story = await PacketReplay.BuildHistoryAsync(journals.Histories, question, new EventBound(null, since), default);
-                var told = story.Flips.LastOrDefault(flip => flip.Event.Envelope.Hlc.Time <= record.Last)?.After ?? story.First;
+                var outcomes = await PacketReplay.ListOutcomesAsync(journals.Histories, [question], since, null, default);
+                var told = outcomes[question].Last(outcome => outcome.From <= record.Last).Exchange;
                 Assert.True(record.Flow.Verdict == TrafficVerdict.Allowed ? told.IsAnswered : told.Fault is PacketOutcome.Dropped { PolicyVerdict: not null },
                     $"seed {seed}: {record.Flow.Source} was {record.Flow.Verdict} at {record.Last:T}, but why says: {told}");
             }

@@ -140,7 +140,7 @@ public sealed class FlowRecordTests(FlowRecordTests.Lab lab) : IClassFixture<Flo
         var file = Path.Combine(lab.First.Options["state-dir"], "suggested.yaml");
         var yaml = (await FabricTool.RunAsync(lab.First, "policy", "suggest", "-n", "suggested")).MustEndWith(0).Stdout;
         await File.WriteAllTextAsync(file, yaml);
-        Assert.NotEqual(0, (int)(await FabricTool.RunAsync(lab.First, "policy", "test", "-f", file, "-o", "json")).MustEndWith(0).Json["connections"]!);
+        Assert.NotEqual(0, (int)(await FabricTool.RunAsync(lab.First, "what-if", "-f", file, "-o", "json")).MustEndWith(0).Json["requests"]!);
 
         foreach (var policy in yaml.Split("---\n"))
             lab.Server.Apply(policy);

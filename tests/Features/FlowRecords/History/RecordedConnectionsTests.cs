@@ -8,7 +8,7 @@ using static Fabric.History.Tests.Traffic.Flows;
 
 namespace Fabric.History.Tests.Traffic;
 
-/// <summary>What is read from a file of flow records besides queries: the connections of policy tests, and copies.</summary>
+/// <summary>What is read from a file of flow records besides queries: the connections of the last day, and copies.</summary>
 [Trait("Feature", "flow-records")]
 public sealed class RecordedConnectionsTests : IDisposable
 {

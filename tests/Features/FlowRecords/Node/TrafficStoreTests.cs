@@ -91,7 +91,7 @@ public sealed class TrafficStoreTests : IDisposable
         Assert.Equal(Read(Noon).Losses.Single(), TrafficReader.Read(copy, A, new TrafficQuery(Noon, null, TrafficFilter.All), default).Losses.Single());
 
         int LossesIn(ImmutableHashSet<string>? namespaces) => Fabric.WhatIf.RequestReader
-            .Read(_store.Path, A, new Fabric.WhatIf.RequestQuery(Noon, namespaces, true, 10), Now, _ => false, null, default).Losses.Length;
+            .Read(_store.Path, A, new Fabric.WhatIf.RequestQuery(Noon, namespaces, 10), Now, _ => false, null, default).Losses.Length;
     }
 
     [Fact]

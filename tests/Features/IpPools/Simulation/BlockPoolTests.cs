@@ -260,7 +260,7 @@ public sealed class BlockPoolTests
     });
 
     [Fact]
-    public void An_invalid_pool_does_not_finalize_a_new_cluster() => Seeds.Run(nameof(An_invalid_pool_does_not_finalize_a_new_cluster), 3, run =>
+    public void An_invalid_or_overlapping_pool_is_refused() => Seeds.Run(nameof(An_invalid_or_overlapping_pool_is_refused), 3, run =>
     {
         var world = new PoolWorld(run);
         world.PutPool("web", "{cidr: 10.60.1.0/31}");
@@ -271,27 +271,6 @@ public sealed class BlockPoolTests
             world.PutPool(name, $"{{cidr: '{cidr}'}}");
             world.AwaitStatus(Pools, name, "Overlaps");
         }
-        world.Pass(10);
-        Assert.False(IsFinal());
-
-        world.PutPool("web", Subnets(1, 6));
-
-        world.Await(IsFinal, "the corrected pool finalizes the cluster");
-
-        bool IsFinal() => world.Cluster.Ledger.Streams.Values.SelectMany(events => events)
-            .Any(e => e.Manifest.StartsWith("upgrade-finalized/", StringComparison.Ordinal));
-    });
-
-    [Fact]
-    public void A_pool_and_its_pods_wait_until_the_upgrade_is_final() => Seeds.Run(nameof(A_pool_and_its_pods_wait_until_the_upgrade_is_final), 3, run =>
-    {
-        var world = new PoolWorld(run, oldVersions: 3);
-        world.PutPool("web", Subnets(1, 6));
-
-        world.AwaitStatus(Pools, "web", "UpgradePending");
-
-        world.MustRefuse(world.Schedule("a", 0, "web"), 11, "fabric upgrade finalize");
-        world.Start("b", 0, "other");
     });
 
     [Fact]

@@ -38,7 +38,7 @@ public sealed class PolicyTests : IAsyncLifetime
     [Theory]
     [InlineData("explain drop by a policy", 0, "explain", "drop", "default/cache", "default/db", "--port", "5432")]
     [InlineData("trace to a denied port", 1, "trace", "default/web", "default/db", "--port", "80")]
-    [InlineData("why a policy", 1, "why", "default/cache", "default/db", "--port", "5432", "--since", "2026-05-04T02:00:00.021Z", "--no-confirm", "-v")]
+    [InlineData("why a policy", 1, "why", "default/cache", "default/db", "--port", "5432", "--since", "2026-05-04T02:00:00.021Z", "-v")]
     public async Task A_drop_is_explained_by_the_policy_that_asks_for_it(string golden, int exitCode, params string[] arguments)
     {
         var run = await AskAsync(arguments);

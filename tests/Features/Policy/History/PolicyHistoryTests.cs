@@ -147,15 +147,14 @@ public sealed class PolicyHistoryTests : IAsyncLifetime
     public async Task Why_finds_the_policy_and_says_what_to_change()
     {
         await using var history = await NodeHistory.OpenAsync(_node.Path, s_none);
-        var since = new EventBound(null, _open);
+        var question = Question("default/cache", "default/db", 5432);
 
-        var story = await PacketReplay.BuildHistoryAsync([history], Question("default/cache", "default/db", 5432), since, s_none);
-        var answer = await WhyReport.BuildAsync(story, since, new Dictionary<VerdictFlip, bool>(), s_none);
+        var flip = (await PacketReplay.ListOutcomesAsync([history], [question], _open, null, s_none))[question][^1].Flip!;
+        var cause = await flip.FindCauseAsync(s_none);
 
-        var flip = Assert.Single(answer.Flips);
-        Assert.True(answer.WasAnswered && flip.IsDecisive);
-        Assert.Contains(flip.Cause.Links, l => l.Text == "NetworkPolicy default/db was created: 4 pods, 8 rules, 7 peers");
-        Assert.Contains("selects only the workload of pod default/db", flip.Remedy, StringComparison.Ordinal);
+        Assert.True(flip.Before.IsAnswered);
+        Assert.Contains(cause.Links, l => l.Text == "NetworkPolicy default/db was created: 4 pods, 8 rules, 7 peers");
+        Assert.Contains("selects only the workload of pod default/db", Remedies.Suggest(flip, cause), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -68,7 +68,6 @@ public sealed class ApiServerPeerTests
 
     private static async Task AllowApiServerAsync(PolicyNode node)
     {
-        await node.Fold.Journal.RaiseLevelAsync(PolicyFeature.TrafficPolicyLevel, default);
         node.PutPod("db-0", "app: db");
         node.Apply(File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "crds", "trafficpolicies.yaml")));
         node.Apply($$$"""

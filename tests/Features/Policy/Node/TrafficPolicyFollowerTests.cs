@@ -26,32 +26,8 @@ public sealed class TrafficPolicyFollowerTests
     });
 
     [Fact]
-    public void New_peers_wait_for_the_final_upgrade_and_the_policy_says_so() => PolicyNode.Run(async node =>
-    {
-        node.IsSingleton = true;
-        Install(node);
-        node.PutPod("db-0", "app: db");
-        await node.SettleAsync();
-
-        Assert.Equal(["egress[2]"], node.State.Rules.Values.Select(rule => rule.Part));
-        Assert.True(node.State.Pods["default/db-0"] is { IsIngressIsolated: true, IsEgressIsolated: true });
-        Assert.Equal(["spec.ingress[0].from", "spec.egress[0].to", "spec.egress[1].ports"], node.Follower.GetStatus().Faults.Select(fault => fault.Field));
-        var events = await new SimulatedKubernetesApi(node.Api.Api.State).ListAsync(EventObject.Resource, ObjectQuery.All, 0, null, null, default);
-        Assert.Contains("spec.egress[0].to is API server: until the upgrade is finalized", Assert.Single(events.Items).Message, StringComparison.Ordinal);
-        Assert.Equal("False", await AcceptedAsync(node));
-
-        await node.Fold.Journal.RaiseLevelAsync(PolicyFeature.TrafficPolicyLevel, default);
-        await node.SettleAsync();
-
-        Assert.Equal(4, node.State.Rules.Count);
-        Assert.Empty(node.Follower.GetStatus().Faults);
-        Assert.Equal("True", await AcceptedAsync(node));
-    });
-
-    [Fact]
     public void A_pod_starts_with_the_api_server_and_service_accounts_resolved_and_follows_them() => PolicyNode.Run(async node =>
     {
-        await node.Fold.Journal.RaiseLevelAsync(PolicyFeature.TrafficPolicyLevel, default);
         Install(node);
         PutApiServer(node, "172.18.0.9");
         node.Apply("""
@@ -82,7 +58,6 @@ public sealed class TrafficPolicyFollowerTests
     [Fact]
     public void A_pod_does_not_start_until_the_peers_that_it_is_denied_are_known() => PolicyNode.Run(async node =>
     {
-        await node.Fold.Journal.RaiseLevelAsync(PolicyFeature.TrafficPolicyLevel, default);
         Install(node, "{podSelector: {}, isolate: [], egress: [{action: Deny, to: [{outside: {}}]}]}");
         node.PutPod("db-0", "app: db");
         await node.SettleAsync();

@@ -188,20 +188,6 @@ public sealed class TrafficPolicyTests
         Assert.Equal([Web], Reached(Web, Other));
     }
 
-    [Fact]
-    public void Before_the_upgrade_is_final_new_peers_allow_nothing_and_deny_everyone()
-    {
-        var policy = EarlierFormat.Restrict(ForDb("""
-            "egress": [{"to": [{"apiServer": {}}, {"outside": {}}, {"serviceAccounts": ["robot"]}, {"podSelector": {"matchLabels": {"app": "web"}}}]}],
-            "ingress": [{}, {"action": "Deny", "from": [{"nodeSelector": {}}], "ports": [{"protocol": "ICMP"}]}]
-            """));
-        _cluster.Policies.Set(policy);
-
-        Assert.Equal(["spec.ingress[1].from", "spec.ingress[1].ports", "spec.egress[0].to"], policy.Problems.Select(problem => problem.Field));
-        Assert.Equal([Web], Reached(ControlPlane, Lan, Robot, Web));
-        Assert.Empty(Admitted(Web));
-    }
-
     [Theory]
     [InlineData("API server")]
     [InlineData("from API server")]

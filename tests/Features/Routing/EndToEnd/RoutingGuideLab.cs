@@ -12,7 +12,7 @@ public class RoutingGuideLab : HelmLab
     {
         base.Load(runtime);
         runtime.Import(Shipped.FrrImage, "fabric-frr:dev");
-        runtime.Tag("docker.io/library/fabric-frr:dev", "registry.example/fabric-frr:0.1.0");
+        runtime.Tag("docker.io/library/fabric-frr:dev", "registry.example/fabric-frr:0.2.0");
         runtime.Tag(LabContainerd.IdleImage, "docker.io/library/nginx:1.27");
     }
 }

@@ -113,8 +113,7 @@ public sealed class ServiceTests : IAsyncLifetime
         {
             var run = await AskAsync("why", "shop/client", name, "--port", "80", "--since", since, "--verbose");
             Assert.Equal((1, ""), (run.ExitCode, run.Stderr));
-            Golden.Check("why a Service", run.Stdout.Replace(" at 10.96.0.10 (", " (", StringComparison.Ordinal)
-                .Replace($"{(name == "web" ? "shop/web" : name)}, tcp", "SERVICE, tcp", StringComparison.Ordinal));
+            Golden.Check("why a Service", run.Stdout.Replace(" at 10.96.0.10 (", " (", StringComparison.Ordinal));
         }
     }
 
@@ -129,23 +128,26 @@ public sealed class ServiceTests : IAsyncLifetime
         };
         await HappenAsync(new ServicesChanged("Service shop/web changed", [web], [], []) { Scope = ServiceScope.All });
 
-        await ExpectAsync("198.51.100.7", "delivered to pod shop/web-0 on node-a, and answered");
-        await ExpectAsync("203.0.113.7", "dropped on node-a: 203.0.113.7 is in none of the Service's loadBalancerSourceRanges");
-        await ExpectAsync("shop/client", "is in none of the Service's loadBalancerSourceRanges");
+        await ExpectAsync("198.51.100.7", "delivered to pod shop/web-0 on node-a, and answered", "is allowed to reach");
+        await ExpectAsync("203.0.113.7", "dropped on node-a: 203.0.113.7 is in none of the Service's loadBalancerSourceRanges", "loadBalancerSourceRanges");
+        await ExpectAsync("shop/client", "is in none of the Service's loadBalancerSourceRanges", "loadBalancerSourceRanges");
 
         web = web with { ExternalPolicy = TrafficPolicy.Local, Endpoints = Web.Endpoints[1..] };
         await HappenAsync(new ServicesChanged("Service shop/web changed", [web], [], []));
-        await ExpectAsync("198.51.100.7", "dropped on node-a: the Service's traffic policy is Local, and its endpoints are on other nodes");
+        // No record shows at which node the client arrives.
+        await ExpectAsync("198.51.100.7", "dropped on node-a: the Service's traffic policy is Local, and its endpoints are on other nodes", "It is not known whether");
 
-        async Task ExpectAsync(string client, string verdict)
+        async Task ExpectAsync(string client, string verdict, string diagnosis)
         {
-            foreach (var command in (string[][])[["trace"], ["why", "--since", since, "--no-confirm", "--verbose"]])
-                Assert.EndsWith($"{verdict}\n", (await AskAsync([.. command, client, "192.0.2.8", "--port", "80"])).Stdout, StringComparison.Ordinal);
+            string[] packet = [client, "192.0.2.8", "--port", "80"];
+            var (trace, why) = (await AskAsync(["trace", .. packet]), await AskAsync(["why", "--since", since, .. packet]));
+            Assert.EndsWith($"{verdict}\n", trace.Stdout, StringComparison.Ordinal);
+            Assert.Contains(diagnosis, why.Stdout, StringComparison.Ordinal);
         }
     }
 
     [Fact]
-    public async Task A_Service_that_never_had_endpoints_is_the_reason_also_for_a_young_client()
+    public async Task A_Service_of_the_other_family_is_the_reason_also_for_a_young_client()
     {
         var since = Now;
         await _node.AttachAsync("shop/client");
@@ -153,7 +155,7 @@ public sealed class ServiceTests : IAsyncLifetime
         var run = await AskAsync("why", "shop/client", "default/empty", "--since", since, "--verbose");
 
         Assert.DoesNotContain("not attached", run.Stdout, StringComparison.Ordinal);
-        Assert.EndsWith("now: the connection is refused, because the Service has no endpoint\n", run.Stdout, StringComparison.Ordinal);
+        Assert.Contains("they have no addresses of the same IP family", run.Stdout, StringComparison.Ordinal);
     }
 
     [Fact]

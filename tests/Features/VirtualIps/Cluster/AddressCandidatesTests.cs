@@ -57,16 +57,13 @@ public sealed class AddressCandidatesTests
     });
 
     [Fact]
-    public void Ports_are_published_once_no_earlier_agent_runs_and_survive_a_failover() => Play(async (world, api) =>
+    public void Ports_are_published_and_survive_a_failover() => Play(async (world, api) =>
     {
         Publish(world, 0);
         Publish(world, 1);
         api.Pool("lan", Address);
         api.Service("web");
         await world.Until(async () => await world.PlaceOfAsync(Address) is not null);
-        Assert.Null((await PlaceAsync(world, Address)).Binding);
-        Publish(world, 2);
-        await world.Until(async () => (await PlaceAsync(world, Address)).Binding is not null);
         api.IsReachable = false;
         await world.TellAsync(new AddressAssignments.Command.FailNode((await world.PlaceOfAsync(Address))!.Value, "its machine is silent"));
         Assert.Equal(new AddressBinding(Ports: ["TCP/80"]), (await PlaceAsync(world, Address)).Binding);

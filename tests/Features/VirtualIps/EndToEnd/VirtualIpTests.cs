@@ -177,7 +177,7 @@ public sealed class VirtualIpTests(FloatingAddressLab lab) : IClassFixture<Float
             spec: {podSelector: {}, policyTypes: [Ingress]}
             """);
         await LabWait.UntilAsync(async () => await lab.IsServedAsync()
-            && (await FabricTool.RunAsync(lab.First, "policy", "test", "-f", file)).Stdout.Contains("no rule of NetworkPolicy default/nobody allows it",
+            && (await FabricTool.RunAsync(lab.First, "what-if", "-f", file)).Stdout.Contains("no rule of NetworkPolicy default/nobody allows it",
                 StringComparison.Ordinal), "the connection would be cut", Long);
     });
 
@@ -258,7 +258,7 @@ public sealed class VirtualIpTests(FloatingAddressLab lab) : IClassFixture<Float
         Assert.Contains($"{first.Lab.Name} may not announce: it is drained", await AskAsync("addresses"), StringComparison.Ordinal);
 
         Assert.Matches($@"{Address} +Service default/shop +{first.Lab.Name} ", await AskAsync("addresses", "--at", before));
-        var why = await AskAsync("why", Address);
+        var why = await AskAsync("explain", "ip", Address);
         Assert.Contains($"{Address} belongs to Service default/shop, and node {now} announces it", why, StringComparison.Ordinal);
         Assert.Contains("address pool public has ", why, StringComparison.Ordinal);
         var trace = await AskAsync(

@@ -92,10 +92,10 @@ public sealed class VirtualIpTraceTests : IAsyncLifetime
         await using var here = await NodeHistory.OpenAsync(_a.Path, default);
         await using var there = await NodeHistory.OpenAsync(_b.Path, default);
 
-        var story = await PacketReplay.BuildHistoryAsync([here, there], Question, new EventBound(null, _placed), default);
+        var story = (await PacketReplay.ListOutcomesAsync([here, there], [Question], _placed, null, default))[Question];
 
-        Assert.True(story.First.IsAnswered, $"{story.First}");
-        var flip = Assert.Single(story.Flips);
+        Assert.True(story[0].Exchange.IsAnswered, $"{story[0].Exchange}");
+        var flip = Assert.Single(story.Skip(1)).Flip!;
         Assert.Equal("no node announces 198.51.100.65: none of node-a (its Open vSwitch does not answer) can", $"{flip.After}");
         Assert.Contains(
             "no node announces", (await new CauseFinder(flip.History).ExplainEventAsync(flip.Event, default)).Links[0].Text, StringComparison.Ordinal);

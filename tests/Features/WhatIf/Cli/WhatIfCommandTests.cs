@@ -130,6 +130,34 @@ public sealed class WhatIfCommandTests : IDisposable
         Assert.StartsWith($"fabric: {message}", run.Stderr, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("a: [", "line 2, column 1: ")]
+    [InlineData("- a\n- b", "line 1: a document must be an object with apiVersion, kind and metadata")]
+    [InlineData("a: &a [*a]", "")]
+    [InlineData(Service + "---\napiVersion: networking.k8s.io/v1\nkind: NetworkPolicy\nmetadata: {name: db}\nspec: {podSelector: {matchLabels: {version: 1.5}}}",
+        "document 2 (NetworkPolicy default/db): spec.podSelector.matchLabels[version] is 1.5: must be ")]
+    public async Task A_file_that_is_no_manifest_is_refused_with_the_place(string text, string message)
+    {
+        var file = Write("wrong.yaml", text);
+
+        var run = await CliBinary.RunAsync("/nonexistent.sock", "what-if", "-f", file);
+
+        Assert.Equal((2, ""), (run.ExitCode, run.Stdout));
+        Assert.StartsWith($"fabric: {file}, {message}", run.Stderr, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Aliases_that_would_fill_the_memory_are_refused()
+    {
+        var file = Write("bomb.yaml", "a0: &a0 [x, x, x, x, x, x, x, x, x, x]\n" + string.Concat(Enumerable.Range(1, 9).Select(i =>
+            $"a{i}: &a{i} [{string.Join(", ", Enumerable.Repeat($"*a{i - 1}", 10))}]\n")));
+
+        var run = await CliBinary.RunAsync("/nonexistent.sock", "what-if", "-f", file);
+
+        Assert.Equal(2, run.ExitCode);
+        Assert.Contains("too large", run.Stderr, StringComparison.Ordinal);
+    }
+
     private string Write(string name, string text)
     {
         var file = Path.Combine(_folder.FullName, name);

@@ -31,20 +31,16 @@ public sealed class WhatIfAgentTests(PolicyLab lab) : IClassFixture<PolicyLab>
         using var web = new PolicyPodProbe("web-g", await lab.AttachAsync(lab.Second, "web-g", "web"));
         using var allowed = await web.ConnectAsync(db, 80);
         using var forbidden = await web.ConnectAsync(db, 81);
-        const string missed = "default/web-g → default/db-g tcp/81 (open: True): no rule of NetworkPolicy default/db allows it";
+        const string missed = "default/web-g → default/db-g tcp/81: no rule of NetworkPolicy default/db allows it";
         using (var job = new PolicyPodProbe("job-g", await lab.AttachAsync(lab.First, "job-g", "job")))
         {
             (await job.ConnectAsync(db, 80)).Dispose();
-            await LabWait.UntilAsync(async () => (await TestAsync(lab.Second)).Stderr.Length == 0, "the agents have found each other", s_deadline);
+            await LabWait.UntilAsync(async () => ResultOf(await TestAsync(lab.Second)).Missing.IsEmpty, "the agents have found each other", s_deadline);
             // The asked node has neither of the job's ends.
             var all = await TestAsync(lab.Second);
             Assert.Equal(4, all.ExitCode);
-            Assert.Equal([missed, "default/job-g → default/db-g tcp/80 (open: False): no rule of NetworkPolicy default/db allows it"], CutBy(all));
+            Assert.Equal(["default/job-g → default/db-g tcp/80: no rule of NetworkPolicy default/db allows it", missed], CutBy(all));
 
-            var predicted = await FabricTool.RunAsync(lab.Second, "what-if", "-f", file, "-o", "json");
-            var findings = JsonSerializer.Deserialize(predicted.Stdout, WhatIfJson.Default.WhatIfResult)!.Findings;
-            Assert.Equal(4, predicted.ExitCode);
-            Assert.Equal(["Break default/job-g tcp/80", "Break default/web-g tcp/81"], findings.Select(found => $"{found.Effect} {found.From} {found.Port}"));
         }
 
         lab.First.Agent!.Terminate();
@@ -52,7 +48,7 @@ public sealed class WhatIfAgentTests(PolicyLab lab) : IClassFixture<PolicyLab>
         var without = await TestAsync(lab.Second);
         // The client's node has recorded this connection too.
         Assert.Equal((4, missed), (without.ExitCode, Assert.Single(CutBy(without))));
-        Assert.Contains($"connections of node {lab.First.Lab.Name} are missing", without.Stderr, StringComparison.Ordinal);
+        Assert.Equal(lab.First.Lab.Name, Assert.Single(ResultOf(without).Missing).Node.Value);
         await File.WriteAllTextAsync(file, Manifest.Replace("{port: 80}", "{port: 80}, {port: 81}", StringComparison.Ordinal));
         var uncertain = await TestAsync(lab.Second);
         Assert.Equal((3, 0), (uncertain.ExitCode, CutBy(uncertain).Count()));
@@ -62,12 +58,14 @@ public sealed class WhatIfAgentTests(PolicyLab lab) : IClassFixture<PolicyLab>
         await lab.Api.PatchAsync(PodObject.Resource, "default", "job-g", new ApiPatch.Merge("""{"status": {"phase": "Succeeded"}}"""u8.ToArray()), "status", default);
         await lab.Api.DeleteAsync(PodObject.Resource, "default", "job-g", null, default);
         await lab.First.StartAsync();
-        Assert.Equal([missed, "default/job-g (gone) → default/db-g tcp/80 (open: False): no rule of NetworkPolicy default/db allows it"],
+        Assert.Equal(["default/job-g → default/db-g tcp/80: no rule of NetworkPolicy default/db allows it", missed],
             CutBy(await TestAsync(lab.First)));
 
-        Task<ToolRun> TestAsync(EndToEndNode asked) => FabricTool.RunAsync(asked, "policy", "test", "-f", file, "-o", "json");
+        Task<ToolRun> TestAsync(EndToEndNode asked) => FabricTool.RunAsync(asked, "what-if", "-f", file, "-o", "json");
     });
 
-    private static IEnumerable<string> CutBy(ToolRun run) => JsonSerializer.Deserialize(run.Stdout, WhatIfJson.Default.PolicyTestResult)!.Cut
-        .Select(c => $"{c.Source} → {c.Target} {c.Service} (open: {c.Open}): {c.Reason}");
+    private static WhatIfResult ResultOf(ToolRun run) => JsonSerializer.Deserialize(run.Stdout, WhatIfJson.Default.WhatIfResult)!;
+
+    private static IEnumerable<string> CutBy(ToolRun run) =>
+        ResultOf(run).Findings.Where(finding => finding.Effect == Effect.Break).Select(finding => $"{finding.Route()}: {finding.Reason}");
 }

@@ -133,20 +133,14 @@ internal sealed class ChangeLab(bool isV6 = false) : IClusterRecords
             .PatchAsync(kind, ns, name, new ApiPatch.Merge(Encoding.UTF8.GetBytes(patch)), subresource, default).GetAwaiter().GetResult();
 
     public async Task<WhatIfResult> PredictAsync(string manifests, string? previous = null, string[]? deleted = null, string[]? drained = null,
-        bool asTeam = false, string ns = Shop)
+        bool asTeam = false, string ns = Shop, bool enforces = false)
     {
         var change = ManifestComparison.Compare(ns, new Manifests(ns, validates: true).Add("new.yaml", manifests).Build(),
             previous is null ? null : new Manifests(ns, validates: false).Add("old.yaml", previous).Build(), deleted ?? [], drained ?? []);
+        change = change with { Enforces = enforces };
         var sent = JsonSerializer.Deserialize(JsonSerializer.Serialize(change, WhatIfJson.Default.ProposedChange), WhatIfJson.Default.ProposedChange)!;
-        using var evaluator = new ChangeEvaluator(new SimulatedKubernetesApi(Api), this, new NodeName(NodeA), _time);
+        using var evaluator = new ChangeEvaluator(new SimulatedKubernetesApi(Api), this, _time);
         return await evaluator.PredictAsync(sent, Now - ProposedChange.DefaultPeriod, asTeam ? new TeamView(Shop, default) : null, default);
-    }
-
-    public async Task<PolicyTestResult> TestAsync(string manifests, params string[] deleted)
-    {
-        var change = ManifestComparison.Compare(Shop, new Manifests(Shop, validates: true).Add("new.yaml", manifests).Build(), null, [], []);
-        using var evaluator = new ChangeEvaluator(new SimulatedKubernetesApi(Api), this, new NodeName(NodeA), _time);
-        return await evaluator.TestPoliciesAsync(change, [.. deleted], null, default);
     }
 
     /// <summary>Evaluates the records as those of the last release, with the input and the result in JSON.</summary>
@@ -156,7 +150,7 @@ internal sealed class ChangeLab(bool isV6 = false) : IClusterRecords
         var since = Now - ProposedChange.DefaultPeriod;
         var members = (await cluster.ReadLayoutAsync()).Nodes
             .Select(node => new MemberEntry(new NodeName(node.Name), "", 1, "up", "", since, "0.1.0", node.Addresses, node.PodCidrs, false, false, false));
-        var nodes = (await cluster.ReadAsync(new RequestQuery(since, null, IsByWorkload: true, Limit: 0), default)).Nodes;
+        var nodes = (await cluster.ReadAsync(new RequestQuery(since, null, Limit: 0), default)).Nodes;
         var traffic = ClusterTraffic.Of([new TrafficResult(new NodeName(NodeA), [.. _records], 0, [], [])], [], TrafficFilter.All);
         var input = new UpgradeInput(Now, since, await ClusterSnapshot.ReadAsync(new SimulatedKubernetesApi(Api), default), [.. members],
             [Cidr.Parse("10.96.0.0/16"), Cidr.Parse("fd00:96::/112")], nodes, UpgradeInput.PassedRecordsOf(traffic), []);

@@ -22,10 +22,10 @@ public sealed class TrafficPolicyChangeTests
         var clusterIp = IpAddress.Parse(_lab.Get("default/kubernetes").Spec!.ClusterIP);
         _lab.Record(new TrafficFlow(_lab.Pod("web"), _lab.Outside(9), PortRange.Tcp, 6443) { Service = new("default/kubernetes", clusterIp, 443) });
 
-        var cut = Assert.Single((await _lab.TestAsync(For("web", "egress: [{to: [{nodeSelector: {}}]}]"))).Cut);
+        var cut = Assert.Single((await _lab.PredictAsync(For("web", "egress: [{to: [{nodeSelector: {}}]}]"))).Findings);
 
         Assert.Matches(@"to a TrafficPolicy .*: \{to: \[\{apiServer: \{\}\}\], ports: \[\{protocol: TCP, port: 6443\}\]\}", cut.Remedy);
-        Assert.Empty((await _lab.TestAsync(For("web", "egress: [{to: [{apiServer: {}}], ports: [{protocol: TCP, port: 6443}]}]"))).Cut);
+        Assert.Empty((await _lab.PredictAsync(For("web", "egress: [{to: [{apiServer: {}}], ports: [{protocol: TCP, port: 6443}]}]"))).Findings);
     }
 
     [Theory]
@@ -39,10 +39,10 @@ public sealed class TrafficPolicyChangeTests
         var node = new TrafficEnd(lab.Address("192.0.2.2", "2001:db8::2"), TrafficEndKind.Node, new NodeName(ChangeLab.NodeB));
         lab.Connect("web", "db", 5432).Record(new(lab.Pod("web"), node, PortRange.Tcp, 9100)).Record(new(lab.Pod("web"), lab.Outside(1), PortRange.Tcp, 443));
 
-        var result = await lab.TestAsync(Custom("ClusterTrafficPolicy", "p", "podSelector: {}, isolate: [], egress: [{action: Deny, to: [{outside: {}}]}]"));
+        var result = await lab.PredictAsync(Custom("ClusterTrafficPolicy", "p", "podSelector: {}, isolate: [], egress: [{action: Deny, to: [{outside: {}}]}]"));
 
-        var cut = Assert.Single(result.Cut);
-        Assert.Equal(("tcp/443", "denied by ClusterTrafficPolicy p, egress[0]"), (cut.Service, cut.Reason));
+        var cut = Assert.Single(result.Findings);
+        Assert.Equal(("tcp/443", "denied by ClusterTrafficPolicy p, egress[0]"), (cut.Port, cut.Reason));
         Assert.StartsWith("narrow the pods, peers or ports of ClusterTrafficPolicy p", cut.Remedy, StringComparison.Ordinal);
     }
 

@@ -28,13 +28,13 @@ internal sealed class CiliumPlugin : OtherPlugin
     public override bool IsPodDevice(Link link) => link.Kind is "veth" or "netkit" && IsHashed(link.Name, "lxc", 12);
 
     // These are its direct routes to other nodes. It marks them as the kernel's, but the kernel's own have no next hop.
-    public override bool OwnsPodRoute(Route route, Link? link) => route is { Protocol: MarkRule.KernelProtocol, Gateway: not null, Table: Route.MainTable };
+    public override bool OwnsPodRoute(Route route, Link? link) => route is { Protocol: RoutingRule.KernelProtocol, Gateway: not null, Table: Route.MainTable };
 
-    public override bool OwnsRule(RoutingRule rule) => rule is { Protocol: MarkRule.KernelProtocol, HasOtherSelectors: false }
+    public override bool OwnsRule(RoutingRule rule) => rule is { Protocol: RoutingRule.KernelProtocol, HasOtherSelectors: false }
         and ({ Table: IpsecTable or ToProxyTable or FromProxyTable, Mask: MarkMask } or { Table: VtepTable, Priority: VtepPriority });
 
     public override bool HasMovedLocalRule(RoutingRule rule) =>
-        rule is { Table: RoutingRule.LocalTable, Priority: LocalPriority, Protocol: MarkRule.KernelProtocol, MatchesAll: true };
+        rule is { Table: RoutingRule.LocalTable, Priority: LocalPriority, Protocol: RoutingRule.KernelProtocol, MatchesAll: true };
 
     // While it replaces its rules, the former chains have the second prefix.
     public override bool OwnsChain(string name) =>

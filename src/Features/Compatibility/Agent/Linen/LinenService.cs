@@ -26,7 +26,7 @@ public sealed class LinenService(LinenBridges bridges, NodeProjection projection
     /// <summary>How soon the bridges are reconnected after an external change has disconnected them.</summary>
     private static readonly TimeSpan RepairInterval = TimeSpan.FromSeconds(5);
 
-    private readonly AsyncSignal _wake = new();
+    private readonly ChangeSignal _wake = new();
 
     public bool Serves(CniConfiguration configuration) => configuration.Type == LinenConfiguration.Type;
 
@@ -62,7 +62,7 @@ public sealed class LinenService(LinenBridges bridges, NodeProjection projection
         void WakeIfChanged()
         {
             if (!ReferenceEquals(tunnels, projection.State.Tunnels))
-                _wake.Set();
+                _wake.Raise();
         }
         projection.Changed += WakeIfChanged;
         try
@@ -83,7 +83,7 @@ public sealed class LinenService(LinenBridges bridges, NodeProjection projection
                     if (e is not SwitchException { IsTransient: true } && lastError != e.Message)
                         log.LogWarning("the bridges of the linen plugin can't be reconciled: {Reason}", lastError = e.Message);
                 }
-                await _wake.WaitAsync(RepairInterval, time, cancellationToken);
+                await _wake.NextAsync(RepairInterval, time, cancellationToken);
             }
         }
         finally

@@ -28,7 +28,7 @@ internal sealed class LeftoverScan(HostDirectories directories) : IDisposable
     public List<Leftover> Find(OtherPlugin plugin, IReadOnlyCollection<Cidr> clusterCidrs)
     {
         var links = _host.ListLinks();
-        var rules = _host.ListAllRules();
+        var rules = _host.ListRules();
         return
         [
             .. CniConfigurations.List(directories.CniConf).Where(plugin.OwnsConfiguration)
@@ -64,7 +64,7 @@ internal sealed class LeftoverScan(HostDirectories directories) : IDisposable
                let link = linksByIndex.GetValueOrDefault(route.LinkIndex)
                let leadsToPods = clusterCidrs.Any(cidr => cidr.Contains(route.Destination.ToCidr()))
                where leadsToPods && (link is not null && plugin.OwnsDevice(link) || plugin.OwnsPodRoute(route, link))
-                   || route.Protocol == MarkRule.KernelProtocol && tables.Contains((family, route.Table))
+                   || route.Protocol == RoutingRule.KernelProtocol && tables.Contains((family, route.Table))
                select new Leftover("route", route.Format(link), () => _host.DeleteRoute(route));
     }
 
@@ -88,7 +88,7 @@ internal sealed class LeftoverScan(HostDirectories directories) : IDisposable
     private void RestoreLocalRule(RoutingRule moved)
     {
         // An operator who uses VRFs has a rule at a later priority on purpose.
-        if (!_host.ListAllRules().Any(rule => rule.Family == moved.Family && rule is { Table: RoutingRule.LocalTable, MatchesAll: true } && rule != moved))
+        if (!_host.ListRules().Any(rule => rule.Family == moved.Family && rule is { Table: RoutingRule.LocalTable, MatchesAll: true } && rule != moved))
             _host.AddRule(moved with { Priority = 0 });
         _host.DeleteRule(moved);
     }

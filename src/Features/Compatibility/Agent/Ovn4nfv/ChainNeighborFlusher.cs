@@ -19,7 +19,7 @@ namespace Fabric.Compatibility.Agent;
 /// </remarks>
 internal sealed class ChainNeighborFlusher(NodeProjection projection, Reconciler reconciler, ILogger<ChainNeighborFlusher> log) : IAgentPart
 {
-    private readonly AsyncSignal _wake = new();
+    private readonly ChangeSignal _wake = new();
 
     /// <summary>The next hops that are programmed in the flows, for each network that has any.</summary>
     private Dictionary<NetworkName, ImmutableArray<TransitPod>> _programmed = [];
@@ -34,7 +34,7 @@ internal sealed class ChainNeighborFlusher(NodeProjection projection, Reconciler
             QueueChangedHops();
             while (true)
             {
-                await _wake.WaitAsync(cancellationToken);
+                await _wake.NextAsync(cancellationToken);
                 var changed = _changed.ToDictionary();
                 _changed.Clear();
                 foreach (var port in projection.State.Ports.Values.Where(p => p is { Stage: PortStage.Ready, IsOrphaned: false }).ToArray())
@@ -90,7 +90,7 @@ internal sealed class ChainNeighborFlusher(NodeProjection projection, Reconciler
             if (hops.Count == 0)
                 continue;
             _changed[network] = [.. _changed.GetValueOrDefault(network, []), .. hops.Select(h => h.Address)];
-            _wake.Set();
+            _wake.Raise();
         }
         _programmed = current;
 

@@ -69,14 +69,7 @@ public sealed class UserBridgeReconciler : IAgentPart
         };
     }
 
-    public Task RunAsync(CancellationToken cancellationToken)
-    {
-        // After a downgrade and an upgrade, the state may come from an older release's snapshot, in which these ports have only a placeholder network and
-        // no bridge. Each port's own event stream still has its bridge, so the port is told to journal it again.
-        foreach (var attachment in PortsWithoutBridge())
-            _host.Tell(Port.Id(attachment), new RestoreBridge(_projection.State.Ports[attachment].Attempt), CorrelationId.None);
-        return _queue.RunAsync(ReconcileAsync, cancellationToken);
-    }
+    public Task RunAsync(CancellationToken cancellationToken) => _queue.RunAsync(ReconcileAsync, cancellationToken);
 
     /// <summary>Repairs this port.</summary>
     /// <returns>Why it could not be repaired; else null.</returns>
@@ -105,12 +98,6 @@ public sealed class UserBridgeReconciler : IAgentPart
             _queue.Retry();
     }
 
-    private AttachmentId[] PortsWithoutBridge() =>
-    [
-        .. _projection.State.Ports.Where(p => p.Value.Request is { UserBridge: null, Virtual: { } v } && v.Network == UserBridgePort.PlaceholderNetwork.Network)
-            .Select(p => p.Key),
-    ];
-
     private IEnumerable<PortState> ReadyPorts() =>
         _projection.State.Ports.Values.Where(p => p is { Stage: PortStage.Ready, IsOrphaned: false, Request.UserBridge: not null });
 
@@ -135,11 +122,10 @@ public sealed class UserBridgeReconciler : IAgentPart
         _recreated.IntersectWith(_projection.State.Ports.Keys);
         foreach (var detached in _lastFilters.Keys.Where(a => !_projection.State.Ports.ContainsKey(a)).ToArray())
             _lastFilters.Remove(detached);
-        var isRestoring = PortsWithoutBridge().Length > 0;
         string? fault = null;
         foreach (var database in _bridges.Databases.Union(ReadyPorts().Select(p => p.Request!.UserBridge!.Database)))
             fault = await ReconcileAsync(database, cancellationToken) ?? fault;
-        return fault is null ? WorkResult.RequeueAfter(isRestoring ? MaxBackoff : ResyncInterval) : WorkResult.FailedIf(fault);
+        return fault is null ? WorkResult.RequeueAfter(ResyncInterval) : WorkResult.FailedIf(fault);
     }
 
     /// <returns>Why something is left to repair, or null.</returns>

@@ -7,7 +7,7 @@ namespace Fabric.Compatibility.Agent;
 /// <summary>Records the addresses from an IPAM plugin that needs the interface to exist first.</summary>
 public sealed record RecordLease(int Attempt, DeferredIpamLease Lease) : Port.Command.Amend(Attempt)
 {
-    public override PortEvent.AttachmentChanged EventFor(PortState ready) => new PortEvent.AddressesLeased(Lease) { Ready = ready.Ready };
+    public override PortEvent.AttachmentChanged EventFor(PortState ready) => new PortEvent.AddressesLeased(Lease);
 }
 
 /// <summary>Records the port's current roles in Open vSwitch port mirrors.</summary>
@@ -15,13 +15,6 @@ public sealed record SetMirrors(int Attempt, ImmutableArray<PortMirrorRole> Role
 {
     public override PortEvent.AttachmentChanged? EventFor(PortState ready) =>
         ready.Request!.UserBridge is { } userPort && !(userPort.Mirrors ?? []).SequenceEqual(Roles)
-            ? new PortEvent.UserBridgePortChanged(userPort with { Mirrors = Roles }) { Ready = ready.Ready }
+            ? new PortEvent.UserBridgePortChanged(userPort with { Mirrors = Roles })
             : null;
-}
-
-/// <summary>Journals again which user-managed bridge the port is on, after the node's state has lost that information.</summary>
-public sealed record RestoreBridge(int Attempt) : Port.Command.Amend(Attempt)
-{
-    public override PortEvent.AttachmentChanged? EventFor(PortState ready) =>
-        ready.Request!.UserBridge is { } userPort ? new PortEvent.UserBridgePortChanged(userPort) { Ready = ready.Ready } : null;
 }

@@ -6,7 +6,6 @@ using System.Text.Json.Serialization.Metadata;
 using Fabric.Actors;
 using Fabric.Cluster;
 using Fabric.Messages;
-using Fabric.VirtualIps;
 
 namespace Fabric.Egress.Agent;
 
@@ -16,9 +15,7 @@ public sealed class Egresses : IReplicatedEntity<Egresses.State>
 {
     public const string PersistenceKind = "egress";
 
-    public static ClusterStream<State> Stream { get; } = new(new Egresses(), IsShared: false, ClusterAddresses.FirstEventLevel);
-
-    public static PersistenceId Id(string cluster) => new(PersistenceKind, cluster);
+    public static ClusterStream<State> Stream { get; } = new(new Egresses(), IsShared: false);
 
     public abstract record Command : ICommand
     {
@@ -89,8 +86,6 @@ public sealed class Egresses : IReplicatedEntity<Egresses.State>
     internal sealed record NumberIndex(ImmutableDictionary<string, EgressNumber> ByUid, ImmutableSortedSet<EgressNumber> Free);
 
     public string Kind => PersistenceKind;
-
-    public StreamKind StreamKind => StreamKind.Decision;
 
     public string StateManifest => "egresses-state/1";
 

@@ -28,7 +28,7 @@ public static class EgressRoutes
     {
         ArgumentNullException.ThrowIfNull(host);
         ArgumentNullException.ThrowIfNull(egress);
-        var actual = host.ListRules().Where(r => r is { Priority: Priority, Table: > FirstTable }).ToList();
+        var actual = host.ListOwnRules(r => r is { Priority: Priority, Table: > FirstTable });
         var desired = egress.Count == 0 ? [] : RulesFor(host, egress);
         var changes = new List<string>();
         // Tables are found only through their rules. So a rule is added before its table's routes, and deleted after them.
@@ -39,7 +39,6 @@ public static class EgressRoutes
         }
         foreach (var (family, table) in actual.Concat(desired).Select(r => (r.Family, r.Table)).Distinct())
             SyncTable(host, family, table, desired.Any(r => (r.Family, r.Table) == (family, table)) ? RoutesFor(host, family, table) : []);
-        // An earlier release's rule has no protocol. Deleting it matches its replacement too, but the kernel takes the older one.
         foreach (var rule in actual.Except(desired))
         {
             host.DeleteRule(rule);
@@ -48,7 +47,7 @@ public static class EgressRoutes
         return changes;
     }
 
-    private static List<MarkRule> RulesFor(RouteNetlink host, IReadOnlyCollection<NodeEgress> egress)
+    private static List<RoutingRule> RulesFor(RouteNetlink host, IReadOnlyCollection<NodeEgress> egress)
     {
         var devices = host.ListAddresses().Where(ManagedAddress.IsVirtualIp).ToLookup(a => a.Address, a => a.LinkIndex);
         return
@@ -59,7 +58,7 @@ public static class EgressRoutes
                from device in devices[egressIp.Address].Select(host.FindLink).OfType<Link>().Take(1)
                let link = ManagedAddress.AnnouncingIndexOf(device)
                where link != defaultLink
-               select new MarkRule(family.Key, Priority, egressIp.Mark, FirstTable + (uint)link) { Protocol = MarkRule.KernelProtocol },
+               select RoutingRule.ForMark(family.Key, Priority, egressIp.Mark, FirstTable + (uint)link),
         ];
     }
 

@@ -15,7 +15,7 @@ public sealed class ClusterKeys : IReplicatedEntity<ClusterKeys.State>
 {
     public const string PersistenceKind = "encryption";
 
-    public static ClusterStream<State> Stream { get; } = new(new ClusterKeys(), IsShared: true, MinEventLevel: 3);
+    public static ClusterStream<State> Stream { get; } = new(new ClusterKeys(), IsShared: true);
 
     public abstract record Command : ICommand
     {
@@ -45,8 +45,6 @@ public sealed class ClusterKeys : IReplicatedEntity<ClusterKeys.State>
     }
 
     public string Kind => PersistenceKind;
-
-    public StreamKind StreamKind => StreamKind.Decision;
 
     public string StateManifest => "encryption-state/1";
 

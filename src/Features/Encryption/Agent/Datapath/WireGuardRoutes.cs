@@ -30,7 +30,7 @@ internal sealed class WireGuardRoutes(RouteNetlink host, WireGuardSettings setti
     /// <returns>The addresses whose tunnel packets the kernel sends into WireGuard, and whether the blackhole routes are in place.</returns>
     public (ImmutableHashSet<IpAddress> Routed, bool HasBlackholes) Read(HashSet<int> links)
     {
-        var (rules, routed, blackholes) = (host.ListOutputRules(Table), ImmutableHashSet.CreateBuilder<IpAddress>(), 0);
+        var (rules, routed, blackholes) = (OwnRules(), ImmutableHashSet.CreateBuilder<IpAddress>(), 0);
         foreach (var local in settings.Vteps)
         {
             if (rules.FirstOrDefault(rule => rule == RuleOf(local, rule.Priority)) is not { } first)
@@ -46,8 +46,8 @@ internal sealed class WireGuardRoutes(RouteNetlink host, WireGuardSettings setti
     /// <param name="links">The link index of each device that works.</param>
     public void Write(WireGuardSetup setup, Dictionary<int, int> links, List<string> changes)
     {
-        var actual = host.ListOutputRules(Table);
-        OutputRule[] rules = setup.IsEmpty ? [] : [.. settings.Vteps.Select(local => RuleOf(local, FirstPriority(local.NetFamily)))];
+        var actual = OwnRules();
+        RoutingRule[] rules = setup.IsEmpty ? [] : [.. settings.Vteps.Select(local => RuleOf(local, FirstPriority(local.NetFamily)))];
         var (changed, added) = (0, new List<Route>());
         foreach (var family in rules.Concat(actual).Select(rule => rule.Family).Distinct())
             changed += SyncTable(family, settings.Vteps.Where(local => local.NetFamily == family).SelectMany(local => RoutesFrom(local, setup, links)), added);
@@ -62,15 +62,23 @@ internal sealed class WireGuardRoutes(RouteNetlink host, WireGuardSettings setti
             changes.Add($"{changed + changedRules} routes and rules for WireGuard changed");
     }
 
-    private OutputRule RuleOf(IpAddress local, uint priority) => new(local.NetFamily, priority, settings.OverlayProtocol, (ushort)settings.OverlayPort, Table);
+    private RoutingRule RuleOf(IpAddress local, uint priority) => new(local.NetFamily, priority, Table)
+    {
+        InputDevice = "lo", IpProtocol = settings.OverlayProtocol, DestinationPort = (ushort)settings.OverlayPort, Protocol = RoutingRule.KernelProtocol,
+    };
+
+    private List<RoutingRule> OwnRules() => host.ListOwnRules(rule => rule.Table == Table);
+
+    private IEnumerable<uint> OtherPriorities(AddressFamily family) =>
+        host.ListRules().Where(rule => rule.Family == family && rule.Table is not (Table or RoutingRule.LocalTable)).Select(rule => rule.Priority).Order();
 
     /// <summary>A priority ahead of other programs' rules. Never 0: the kernel would give later rules 0 too, which reverses their order.</summary>
     private uint FirstPriority(AddressFamily family) =>
-        Math.Clamp(host.ListOtherPriorities(family, Table).FirstOrDefault(priority => priority > 0, uint.MaxValue) - 1, 1, MaxPriority);
+        Math.Clamp(OtherPriorities(family).FirstOrDefault(priority => priority > 0, uint.MaxValue) - 1, 1, MaxPriority);
 
     /// <summary>The peers for which the kernel uses the table's routes. It offers no lookup for GRE, so there the rule must be the first.</summary>
-    private IEnumerable<IPAddress> FilterRoutedPeers(IpAddress local, OutputRule rule, IPAddress[] peers, HashSet<int> links) => settings.OverlayPort == 0
-        ? host.ListOtherPriorities(rule.Family, Table).Any(priority => priority <= rule.Priority) ? [] : peers
+    private IEnumerable<IPAddress> FilterRoutedPeers(IpAddress local, RoutingRule rule, IPAddress[] peers, HashSet<int> links) => settings.OverlayPort == 0
+        ? OtherPriorities(rule.Family).Any(priority => priority <= rule.Priority) ? [] : peers
         : peers.Zip(host.FindOutputLinks(local.ToIPAddress(), peers, rule.DestinationPort))
             .Where(peer => links.Contains(peer.Second)).Select(peer => peer.First);
 

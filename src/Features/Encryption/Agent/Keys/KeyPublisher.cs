@@ -15,15 +15,15 @@ internal sealed class KeyPublisher(NodeParameters node, ClusterLink cluster, Str
     /// <summary>The delay after a write. It also lets the local copy of the cluster's keys catch up before the next comparison.</summary>
     private static readonly TimeSpan MinInterval = TimeSpan.FromSeconds(1);
 
-    private readonly AsyncSignal _wake = new();
+    private readonly ChangeSignal _wake = new();
 
     /// <summary>Why the cluster does not have this node's keys; null if nothing failed.</summary>
     public string? Fault { get; private set; }
 
     public Task RunAsync(CancellationToken cancellationToken)
     {
-        controller.Reconciled += _wake.Set;
-        return TaskGroup.RunAsync(token => [cluster.Changes.SubscribeAsync(_wake.Set, token), PublishAsync(token)], cancellationToken);
+        controller.Reconciled += _wake.Raise;
+        return TaskGroup.RunAsync(token => [cluster.Changes.SubscribeAsync(_wake.Raise, token), PublishAsync(token)], cancellationToken);
     }
 
     private async Task PublishAsync(CancellationToken cancellationToken)
@@ -33,7 +33,7 @@ internal sealed class KeyPublisher(NodeParameters node, ClusterLink cluster, Str
             if (NextCommand() is not { } command || cluster.Entities is not { } entities)
             {
                 Fault = null;
-                await _wake.WaitAsync(cancellationToken);
+                await _wake.NextAsync(cancellationToken);
                 continue;
             }
             var result = await entities.Get(ClusterKeys.Stream).AskAsync(command, cancellationToken);

@@ -80,9 +80,6 @@ internal static class ClaimRules
         if (state.Claims.GetValueOrDefault(change.Claim) is not { } claim || claim.Owner != change.From || claim.Owner == change.To)
             yield break;
         yield return new IpPoolEvent.ClaimReserved(change.Claim, claim.Pool, claim.Addresses, change.To);
-        // In earlier releases, a reservation ends the binding.
-        if (claim.Binding is { } binding)
-            yield return new IpPoolEvent.ClaimBound(change.Claim, binding.Node, binding.Pod, claim.Generation);
     }
 
     /// <summary>The owner of a claim whose pod has that of <paramref name="ofPod"/>. A user's claim gets none, and a StatefulSet's stays one.</summary>

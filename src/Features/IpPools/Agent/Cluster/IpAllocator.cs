@@ -16,7 +16,7 @@ public sealed class IpAllocator : IReplicatedEntity<Allocations>
     public const int MaxEventsPerCommit = 500;
 
     /// <summary>Writers need not check that all members' versions can read these events: the leader adds no pool before the upgrade is final.</summary>
-    public static ClusterStream<Allocations> Stream { get; } = new(new IpAllocator(), IsShared: true, IpPoolsFeature.Level);
+    public static ClusterStream<Allocations> Stream { get; } = new(new IpAllocator(), IsShared: true);
 
     public abstract record Command : ICommand
     {
@@ -77,8 +77,6 @@ public sealed class IpAllocator : IReplicatedEntity<Allocations>
     }
 
     public string Kind => "ip-pools";
-
-    public StreamKind StreamKind => StreamKind.Decision;
 
     public string StateManifest => "ip-pools-state/1";
 

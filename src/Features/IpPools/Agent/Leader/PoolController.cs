@@ -110,23 +110,14 @@ internal sealed class PoolController(LeaderTerm term, PoolWatch poolWatch, IKube
                     return term.ReportAndRequeue(result);
                 refusal = result is AskResult.Rejected rejected ? ReadyCondition.FromPoolRejection(rejected.Reason) : null;
             }
-            // Finalizing an upgrade can't be undone. So ask the operator for it only if the pool would be accepted afterwards.
-            else if (refusal?.Reason == ReadyCondition.UpgradePending
-                && PoolRules.Set(State, observed.Pool!, await WithContactedAsync(observed, used, cancellationToken)) is Decision.Rejected rejected)
-            {
-                refusal = ReadyCondition.FromPoolRejection(rejected.Reason);
-            }
+
             refusals.Add((observed, refusal));
         }
         var publisher = new PoolPublisher(_writer, State, PoolRules.FindConflicts(State, used), term.Counters, term.Time);
         refusals.ForEach(entry => publisher.Publish(entry.Object, entry.Refusal));
         _writer.Prune();
         // A connection that made a subnet overlap ends without any notification.
-        if (!refusals.Exists(entry => entry is { Refusal.Reason: ReadyCondition.UpgradePending, Object.IsDeleting: false }))
-            return refusals.Exists(entry => entry.Refusal?.Reason == ReadyCondition.Overlaps) ? LeaderTerm.SlowRetryAfter : null;
-        // A pool waits for the newest event format. On a newly installed cluster, this makes the leader enable it without the usual delay.
-        term.NeedsNewestFormat = true;
-        return LeaderTerm.RetryAfter;
+        return refusals.Exists(entry => entry.Refusal?.Reason == ReadyCondition.Overlaps) ? LeaderTerm.SlowRetryAfter : null;
     }
 
     /// <summary>Adds the hosts that this node is in contact with, if a pool has a new subnet that nothing else speaks against.</summary>
@@ -149,8 +140,7 @@ internal sealed class PoolController(LeaderTerm term, PoolWatch poolWatch, IKube
         var families = term.Entities.PodCidr.State.ClusterCidrs.Concat(term.Settings.ClusterCidrs).Select(range => range.Cidr.IsV6);
         if (pool.Subnets.FirstOrDefault(subnet => !families.Contains(subnet.Cidr.IsV6)) is { Cidr: var cidr })
             return ReadyCondition.False(ReadyCondition.Invalid, $"the cluster has no {cidr.Network.Family} pod network: remove {cidr}");
-        return term.Members.EventLevel >= IpPoolsFeature.Level ? null
-            : ReadyCondition.False(ReadyCondition.UpgradePending, "pools need the cluster's upgrade to be final: run kubectl fabric upgrade finalize");
+        return null;
     }
 
     private Task<AskResult> SetAsync(ObservedPool observed, List<UsedRange> used, ImmutableArray<ClaimRequest> claims, CancellationToken cancellationToken)

@@ -37,8 +37,7 @@ internal sealed class PoolPublisher(
             ready = ready with { Message = $"{ready.Message}; {pods}" };
         }
         string[] subnets = [.. (pool?.Subnets ?? []).Select(subnet => $"{subnet.Cidr}")];
-        // A CRD of an earlier release drops podsOutside, so its absence is no reason to write again.
-        if (observed.Ready == ready && (o.Status!.Used, o.Status.Free, o.Status.PodsOutside ?? outside) == (usage.Used, usage.Free, outside)
+        if (observed.Ready == ready && (o.Status!.Used, o.Status.Free, o.Status.PodsOutside) == (usage.Used, usage.Free, outside)
             && subnets.SequenceEqual(o.Status.Subnets ?? []))
             return;
         writer.Set(ObjectWrite.Status(PodIPPoolObject.Resource, o, (ready, string.Join(',', subnets), usage.Used, usage.Free, outside), () =>

@@ -78,8 +78,6 @@ internal sealed class LocalPools(
     {
         if (link.Entities?.Get(IpAllocator.Stream) is not { } allocator)
             return StoreRequest.NotConnected;
-        if (!blocks.CanGrow)
-            return new AskResult.Unavailable("this node is waiting for the cluster's upgrade to be finalized");
         cancellationToken.ThrowIfCancellationRequested();
         cluster.Seed(allocator);
         var result = await allocator.AskMergedAsync(command, pod?.ToObjectRef(), cancellationToken);

@@ -9,7 +9,7 @@ namespace Fabric.IpPools.Agent;
 internal sealed record ReadyCondition(bool IsTrue, string Reason, string Message)
 {
     public const string Invalid = "Invalid", Overlaps = "Overlaps", Immutable = "Immutable", InUse = "InUse", Pending = "Pending";
-    public const string UpgradePending = "UpgradePending", Conflict = "Conflict";
+    public const string Conflict = "Conflict";
 
     /// <summary>Escaped as in <see cref="ObjectCondition"/>, so that it equals the stored message.</summary>
     public string Message { get; init => field = Printable.Escape(value); } = Printable.Escape(Message);

@@ -26,13 +26,13 @@ internal sealed class MissedPoolReporter(
     /// <summary>Lets the changes of a rollout share a pass and a write of the lease.</summary>
     private static readonly TimeSpan s_delay = TimeSpan.FromSeconds(1);
 
-    private readonly AsyncSignal _wake = new();
+    private readonly ChangeSignal _wake = new();
     private Dictionary<PodRef, Finding> _reported = [];
 
     public static string CounterOf(string pool) => CounterPrefix + pool;
 
     /// <summary>Called when a pod was attached.</summary>
-    public void Wake() => _wake.Set();
+    public void Wake() => _wake.Raise();
 
     public Task RunAsync(CancellationToken cancellationToken) => TaskGroup.RunAsync(token =>
     [
@@ -45,7 +45,7 @@ internal sealed class MissedPoolReporter(
     {
         while (true)
         {
-            await _wake.WaitAsync(cancellationToken);
+            await _wake.NextAsync(cancellationToken);
             await Task.Delay(s_delay, time, cancellationToken);
             if (poolWatch.IsCurrent && routes.HasSynced && kubernetes.Pods.All is not null)
                 Check();

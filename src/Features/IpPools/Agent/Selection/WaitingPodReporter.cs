@@ -18,7 +18,7 @@ internal sealed class WaitingPodReporter(IKubernetesApi api, KnownPods pods, All
 
     private static readonly TimeSpan s_renewalInterval = TimeSpan.FromMinutes(1), s_pollInterval = TimeSpan.FromSeconds(5);
 
-    private readonly AsyncSignal _wake = new();
+    private readonly ChangeSignal _wake = new();
     private readonly Dictionary<PodRef, Wait> _waits = [];
 
     /// <summary>Called for each ADD that fails for want of a claim.</summary>
@@ -28,7 +28,7 @@ internal sealed class WaitingPodReporter(IKubernetesApi api, KnownPods pods, All
             _waits[pod] = wait = new Wait(claim);
         wait.IsDue |= wait.WrittenAt is not { } writtenAt || time.GetElapsedTime(writtenAt) >= s_renewalInterval;
         wait.IsOver = false;
-        _wake.Set();
+        _wake.Raise();
     }
 
     public void OnGranted(PodRef pod)
@@ -36,14 +36,14 @@ internal sealed class WaitingPodReporter(IKubernetesApi api, KnownPods pods, All
         if (!_waits.TryGetValue(pod, out var wait))
             return;
         wait.IsOver = true;
-        _wake.Set();
+        _wake.Raise();
     }
 
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         while (true)
         {
-            await (_waits.Count == 0 ? _wake.WaitAsync(cancellationToken) : _wake.WaitAsync(s_pollInterval, time, cancellationToken));
+            await (_waits.Count == 0 ? _wake.NextAsync(cancellationToken) : _wake.NextAsync(s_pollInterval, time, cancellationToken));
             foreach (var (pod, wait) in _waits.ToList())
             {
                 var isGone = pods.All is not null && pods.FindActive(pod) is null;

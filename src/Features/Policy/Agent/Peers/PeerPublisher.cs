@@ -18,7 +18,7 @@ internal sealed class PeerPublisher(
 
     private readonly Dictionary<string, ServedSet> _sets = new(StringComparer.Ordinal);
     private readonly Dictionary<ServedSet, MemberHistory> _changes = [];
-    private readonly AsyncSignal _changed = new();
+    private readonly ChangeSignal _changed = new();
     private Task _lastYield = Task.CompletedTask;
 
     public bool Serves(PeerSelector selector) => _sets.ContainsKey(selector.ToString());
@@ -32,7 +32,7 @@ internal sealed class PeerPublisher(
             _changes[set] = changes = new MemberHistory();
         if (membersOf(selector) is { } members)
             changes.Add(members, reason);
-        _changed.Set();
+        _changed.Raise();
     }
 
     /// <summary>Streams the members of the sets until cancelled.</summary>
@@ -86,7 +86,7 @@ internal sealed class PeerPublisher(
                 await YieldIfLargeAsync(subscriber.PendingReaders.Count);
                 var lines = subscriber.PendingReaders.SelectMany(reader => reader.TakeLines()).ToList();
                 subscriber.PendingReaders = [];
-                await (lines.Count > 0 ? write(lines) : subscriber.Wake.WaitAsync(cancellationToken));
+                await (lines.Count > 0 ? write(lines) : subscriber.Wake.NextAsync(cancellationToken));
                 cancellationToken.ThrowIfCancellationRequested();
             }
         }
@@ -101,7 +101,7 @@ internal sealed class PeerPublisher(
     {
         while (true)
         {
-            await _changed.WaitAsync(cancellationToken);
+            await _changed.NextAsync(cancellationToken);
             await Task.Delay(DebounceDelay, time, cancellationToken);
             foreach (var (set, changes) in _changes)
                 Publish(set, changes);
@@ -131,7 +131,7 @@ internal sealed class PeerPublisher(
         foreach (var reader in set.Readers)
         {
             reader.Subscriber.PendingReaders.Add(reader);
-            reader.Subscriber.Wake.Set();
+            reader.Subscriber.Wake.Raise();
         }
     }
 
@@ -150,7 +150,7 @@ internal sealed class PeerPublisher(
         /// <summary>The readers that may have lines to send.</summary>
         public HashSet<Reader> PendingReaders { get; set; } = [];
 
-        public AsyncSignal Wake { get; } = new();
+        public ChangeSignal Wake { get; } = new();
     }
 
     /// <summary>Tracks the updates of one set that were sent to one agent.</summary>

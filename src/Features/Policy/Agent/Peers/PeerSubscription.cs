@@ -23,7 +23,7 @@ internal sealed class PeerSubscription(
 
     private readonly HashSet<PeerSelector> _wanted = [];
     private readonly Dictionary<PeerSelector, ImmutableSortedSet<PolicyPeer>> _members = [];
-    private readonly AsyncSignal _wake = new();
+    private readonly ChangeSignal _wake = new();
     private Request? _main;
     private Request? _additional;
     private bool _isOutdated;
@@ -44,7 +44,7 @@ internal sealed class PeerSubscription(
         set
         {
             if (field != value)
-                _wake.Set();
+                _wake.Raise();
             field = value;
         }
     }
@@ -84,7 +84,7 @@ internal sealed class PeerSubscription(
                     SetConnected(false);
                     await (hasFailed
                         ? Task.Delay(wasAccepted ? backoff.Reset() : backoff.Next(), time, cancellationToken)
-                        : _wake.WaitAsync(cancellationToken));
+                        : _wake.NextAsync(cancellationToken));
                 }
                 // Replacing a request that is not yet accepted could postpone every response for as long as sets keep coming.
                 else if (_main is null || _isOutdated && (_additional ?? _main).IsAccepted)
@@ -93,7 +93,7 @@ internal sealed class PeerSubscription(
                     await UpdateAsync(cancellationToken);
                 }
                 else
-                    await _wake.WaitAsync(cancellationToken);
+                    await _wake.NextAsync(cancellationToken);
             }
         }
         finally
@@ -105,7 +105,7 @@ internal sealed class PeerSubscription(
     private void MarkOutdated()
     {
         _isOutdated = true;
-        _wake.Set();
+        _wake.Raise();
     }
 
     private bool IsRequested(PeerSelector selector) => _main?.Has(selector) == true || _additional?.Has(selector) == true;
@@ -154,14 +154,14 @@ internal sealed class PeerSubscription(
         finally
         {
             request.HasEnded = true;
-            _wake.Set();
+            _wake.Raise();
         }
 
         void OnAccepted()
         {
             request.IsAccepted = WasConnected = true;
             SetConnected(true);
-            _wake.Set();
+            _wake.Raise();
         }
     }
 

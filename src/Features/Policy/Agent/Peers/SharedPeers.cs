@@ -15,7 +15,7 @@ namespace Fabric.Policy.Agent;
 /// </para>
 /// <para>For the addresses of local pods, this agent's own data overrides received sets. Lives on the event loop.</para>
 /// </remarks>
-internal sealed class SharedPeers : IPeerSets
+internal sealed class SharedPeers
 {
     /// <summary>From this many nodes on, listing all pods takes seconds. The leader's successor then copies them in advance, and watches them.</summary>
     public const int MinNodesForStandby = 500;
@@ -45,7 +45,7 @@ internal sealed class SharedPeers : IPeerSets
     private readonly PeerSubscription _subscription;
     private readonly HashSet<PeerSelector> _wanted = [];
     private readonly Dictionary<CancellationTokenSource, bool> _streams = [];
-    private readonly AsyncSignal _wake = new();
+    private readonly ChangeSignal _wake = new();
     private ImmutableSortedSet<PeerSelector> _localSelectors = [];
     private long? _disconnectedSince;
     private long? _podsNeededAt;
@@ -57,7 +57,7 @@ internal sealed class SharedPeers : IPeerSets
     {
         (_watched, _remote, _isLeader, _time, _jitter, _jitterFactor) = (watched, remote, isLeader, time, jitter, jitter());
         _publisher = new PeerPublisher(Members, UpdateWanted, time);
-        _subscription = new PeerSubscription(remote, WatchedMembers, OnReceived, time) { ConnectionChanged = _wake.Set };
+        _subscription = new PeerSubscription(remote, WatchedMembers, OnReceived, time) { ConnectionChanged = _wake.Raise };
         if (remote is not null)
             watched.CopyPods = new PodIndexHandover(remote, () => IsStandby, time, log).CopyAsync;
     }
@@ -178,7 +178,7 @@ internal sealed class SharedPeers : IPeerSets
         _watched.Follow(added, removed);
         added.ForEach(selector => _subscription.Add(selector, CachedMembers(selector.ToString())));
         removed.ForEach(selector => _subscription.Remove(selector));
-        _wake.Set();
+        _wake.Raise();
     }
 
     /// <summary>Watches all pods if no other agent does so for this one.</summary>
@@ -202,7 +202,7 @@ internal sealed class SharedPeers : IPeerSets
             }
             foreach (var (stream, _) in _streams.Where(s => !CanServe(leaderOnly: s.Value)).ToArray())
                 stream.Cancel();
-            await _wake.WaitAsync(PollInterval, _time, cancellationToken);
+            await _wake.NextAsync(PollInterval, _time, cancellationToken);
         }
     }
 

@@ -9,7 +9,7 @@ namespace Fabric.Policy.Agent;
 
 /// <summary>Computes the addresses that policy selectors match, by watching all pods, nodes and API servers. A watch runs only while it is needed.</summary>
 /// <remarks>With <see cref="IsWatching"/> off it knows this node's own pods only.</remarks>
-internal sealed class WatchedPeers(IKubernetesApi api, NodeName node, TimeProvider time, ILogger<WatchedPeers> log, Func<double> jitter) : IPeerSets
+internal sealed class WatchedPeers(IKubernetesApi api, NodeName node, TimeProvider time, ILogger<WatchedPeers> log, Func<double> jitter)
 {
     private static readonly ObjectQuery s_apiServers = new(ApiServerService.Namespace, $"{EndpointSliceObject.ServiceNameLabel}={ApiServerService.Name}");
 
@@ -40,8 +40,6 @@ internal sealed class WatchedPeers(IKubernetesApi api, NodeName node, TimeProvid
     public InformerSnapshot<WatchedPod>? PodSnapshot => _pods?.Snapshot;
 
     public Action<PeerSelector, string?>? Changed { get; set; }
-
-    public void Follow(ImmutableSortedSet<PeerSelector> selectors) => Follow(selectors.Except(_followed), _followed.Except(selectors));
 
     public void Follow(IReadOnlyCollection<PeerSelector> added, IReadOnlyCollection<PeerSelector> removed)
     {

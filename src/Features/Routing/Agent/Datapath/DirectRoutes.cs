@@ -59,14 +59,14 @@ public static class DirectRoutes
         return changes;
     }
 
-    private static MarkRule[] RulesOf(AddressFamily family) =>
+    private static RoutingRule[] RulesOf(AddressFamily family) =>
     [
-        new(family, NeighborPriority, RoutingLayout.DirectMark, NeighborTable) { Protocol = MarkRule.KernelProtocol },
-        new(family, OversizePriority, RoutingLayout.OversizeMark, OversizeTable) { Protocol = MarkRule.KernelProtocol },
-        new(family, BridgePriority, RoutingLayout.DirectMark, BridgeTable) { Protocol = MarkRule.KernelProtocol, IsInverted = true },
+        RoutingRule.ForMark(family, NeighborPriority, RoutingLayout.DirectMark, NeighborTable),
+        RoutingRule.ForMark(family, OversizePriority, RoutingLayout.OversizeMark, OversizeTable),
+        RoutingRule.ForMark(family, BridgePriority, RoutingLayout.DirectMark, BridgeTable) with { IsInverted = true },
     ];
 
-    private static List<MarkRule> ManagedRules(RouteNetlink host) => [.. host.ListRules().Where(rule => s_tables.Contains(rule.Table))];
+    private static List<RoutingRule> ManagedRules(RouteNetlink host) => host.ListOwnRules(rule => s_tables.Contains(rule.Table));
 
     /// <summary>The routes into the bridge. Those to Services have the tunnel's MTU too, because the host can't know which endpoint is chosen.</summary>
     private static IEnumerable<Route> BridgeRoutes(RoutingHostSetup setup, Cidr podCidr, int gateway, IEnumerable<IpAddress> bypassed)

@@ -72,7 +72,6 @@ internal sealed class AddressAssigner(LeaderTerm term, bool ignoresExcludeLabel)
         return term.Members.Members.Values.ToImmutableSortedDictionary(m => m.Node, m =>
             m.IsDrained ? "it is drained"
             : m.State == MemberState.Joining ? "it is joining"
-            : m.EventLevel < ClusterAddresses.FirstEventLevel ? "its agent runs an earlier release"
             : downAgents.Contains(m.Node) ? "its agent is down"
             : labelExcludesNode && HasExcludeLabel(m.Node) ? excludedReason
             : null);

@@ -47,13 +47,8 @@ internal sealed class AddressCandidates(AddressObservation observed, AddressAssi
     }
 
     /// <summary>The interfaces and open ports of an address.</summary>
-    /// <remarks>Omits the ports while any agent runs an earlier release: as leader it would not update them, and new ports would stay closed.</remarks>
-    private AddressBinding? BindingOf(PoolObservation? pool, List<AddressClaim> claims)
-    {
-        var binding = new AddressBinding(pool is { Interfaces.IsEmpty: false } ? pool.Interfaces : null,
-            interfaces.HasLegacyAgent ? null : [.. claims.SelectMany(c => c.Ports).Distinct().Order(StringComparer.Ordinal)]);
-        return binding is { Interfaces: null, Ports: null } ? null : binding;
-    }
+    private static AddressBinding BindingOf(PoolObservation? pool, List<AddressClaim> claims) =>
+        new(pool is { Interfaces.IsEmpty: false } ? pool.Interfaces : null, [.. claims.SelectMany(c => c.Ports).Distinct().Order(StringComparer.Ordinal)]);
 
     /// <summary>
     /// The nodes that have an endpoint of each of the address's Services with externalTrafficPolicy: Local; null if any node will do. A Service that would
@@ -90,11 +85,11 @@ internal sealed class AddressCandidates(AddressObservation observed, AddressAssi
             return $"{ExcludeLabelReason}, and --ignore-exclude-lb is off";
         if (pool is { Interfaces: { IsEmpty: false } names })
         {
-            return nics is null ? "its agent runs an earlier release"
+            return nics is null ? "its interfaces are not known"
                 : nics.Value.Any(i => i.HasLink && names.Contains(i.Name)) ? null : $"it has no interface {string.Join(" or ", names)} whose link is up";
         }
-        // Any node may announce an address outside all subnets, because it is routed. A node of an earlier release publishes no interfaces, and stays
-        // eligible so that it keeps its addresses during an upgrade.
+        // Any node may announce an address outside all subnets, because it is routed. A node whose lease is gone has no known interfaces,
+        // and keeps its addresses.
         if (subnet is not { } network || nics is null)
             return null;
         var attached = nics.Value.Where(i => i.Subnets.Any(s => s.Contains(network))).ToList();

@@ -19,7 +19,7 @@ public sealed class LanSurvey(LeaderTerm term, ILanProber prober, ILogger log)
 
     private readonly Dictionary<IpAddress, long> _probedAt = [];
     private readonly SortedSet<IpAddress> _wanted = [];
-    private readonly AsyncSignal _wake = new();
+    private readonly ChangeSignal _wake = new();
     private ImmutableSortedDictionary<IpAddress, string?> _probed = LanFindings.None.Probed;
     private ImmutableArray<PoolObservation> _pools = [];
 
@@ -52,7 +52,7 @@ public sealed class LanSurvey(LeaderTerm term, ILanProber prober, ILogger log)
         var ranges = PoolOf(address)?.Ranges.Where(range => range.Contains(address)) ?? [];
         var following = ranges.SelectMany(range => state.FreeAddresses(new AddressRange(address, range.Last)));
         _wanted.UnionWith(following.Where(free => !_probed.ContainsKey(free)).Take(count));
-        _wake.Set();
+        _wake.Raise();
     }
 
     public async Task RunAsync(CancellationToken cancellationToken)
@@ -62,7 +62,7 @@ public sealed class LanSurvey(LeaderTerm term, ILanProber prober, ILogger log)
             ImmutableArray<IpAddress> batch = [.. _wanted.Union(Taken.Where(IsOld)).Take(ILanProber.MaxAddresses)];
             if (batch.IsEmpty)
             {
-                await (Taken.Any() ? _wake.WaitAsync(s_lifetime, term.Time, cancellationToken) : _wake.WaitAsync(cancellationToken));
+                await (Taken.Any() ? _wake.NextAsync(s_lifetime, term.Time, cancellationToken) : _wake.NextAsync(cancellationToken));
                 continue;
             }
             var before = _probed;

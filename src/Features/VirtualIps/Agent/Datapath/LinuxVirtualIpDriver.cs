@@ -126,7 +126,7 @@ public sealed class LinuxVirtualIpDriver : IVirtualIpDriver, IDisposable
         }
         var proxied = added.Values.Where(a => a.Entry.Address.AddressFamily == AddressFamily.InterNetworkV6 && a.Entry.LinkIndex != a.Announcer.Index);
         _proxies.Write(proxied.Select(a => (a.Entry.Address, a.Announcer.Index)), timeLeft());
-        // An earlier release, or other sysctls, gave an address another form. That is deleted last, so that the host answers all the time.
+        // Other sysctls gave an address another form. That is deleted last, so that the host answers all the time.
         foreach (var old in configured.Where(old => added.TryGetValue(old.Address, out var current) && IsSuperseded(old, current.Entry)))
             _host.DeleteAddress(old);
         _announcements.AnnounceDue([.. added.Where(a => a.Value.Announcer.IsLowerUp).Select(a => a.Key)]);

@@ -7,7 +7,7 @@ namespace Fabric.VirtualIps.Agent;
 /// <summary>Makes an interface answer neighbor solicitations for IPv6 virtual IPs that are configured on another device.</summary>
 /// <remarks>
 /// Proxy entries have no lifetime, so those of a dead agent would answer forever. An nftables table drops their advertisements once its lease has expired.
-/// It spares an advertisement that has the virtual IP as its source: that comes from an interface with the address, as an earlier release configures it.
+/// It spares an advertisement that has the virtual IP as its source: that comes from an interface with the address.
 /// </remarks>
 internal sealed class VirtualIpProxies(RouteNetlink host) : IDisposable
 {

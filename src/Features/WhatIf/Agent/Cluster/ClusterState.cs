@@ -72,8 +72,6 @@ internal sealed class ClusterState
 
     public IEnumerable<Pod> Pods => _pods.SelectMany(pods => pods);
 
-    public IEnumerable<Pod> PodsIn(string ns) => _pods[ns];
-
     public IEnumerable<Pod> SelectedBy(Service service) => service.Selector is not { } selector ? []
         : selector.Select(label => _byLabel[(service.Id.Namespace!, label.Key, label.Value)]).MinBy(pods => pods.Count())!.Where(service.Selects);
 

@@ -29,13 +29,12 @@ internal sealed record AppliedObject(ProposedObject Proposed, EvaluatedKind Kind
 /// <summary>Applies a proposed change to copies of the live objects.</summary>
 internal static class ObjectChanges
 {
-    /// <param name="replacesPolicies">Whether a policy's manifest replaces it, with its annotations, instead of being merged.</param>
     /// <exception cref="WhatIfException">An object is invalid, or one that the user has named does not exist.</exception>
-    public static ImmutableArray<AppliedObject> Apply(ProposedChange change, LiveObjects live, bool replacesPolicies)
+    public static ImmutableArray<AppliedObject> Apply(ProposedChange change, LiveObjects live)
     {
         // An object that is both applied and deleted is deleted.
         var objects = change.Objects.GroupBy(proposed => proposed.Id, (_, same) => same.Last());
-        return [.. objects.Select(proposed => Apply(proposed, live, replacesPolicies)).OfType<AppliedObject>()];
+        return [.. objects.Select(proposed => Apply(proposed, live)).OfType<AppliedObject>()];
     }
 
     /// <summary>In the wrong namespace or cluster, every change would look harmless.</summary>
@@ -57,7 +56,7 @@ internal static class ObjectChanges
     }
 
     /// <returns>Null for the deletion of an object that is gone already.</returns>
-    private static AppliedObject? Apply(ProposedObject proposed, LiveObjects live, bool replacesPolicies)
+    private static AppliedObject? Apply(ProposedObject proposed, LiveObjects live)
     {
         var kind = EvaluatedKind.Named(proposed.Id.Kind) ?? throw Invalid(proposed, "this kind is not evaluated: use the cluster's version of kubectl fabric");
         var previous = proposed.Base is { } given && IsValid(kind, given) ? ObjectPruner.Prune(kind, given) : (JsonElement?)null;
@@ -71,8 +70,7 @@ internal static class ObjectChanges
         }
         Validate(proposed, kind, manifest);
         previous ??= live.LastApplied.TryGetValue(proposed.Id, out var lastApplied) && IsValid(kind, lastApplied) ? lastApplied : null;
-        var isReplaced = replacesPolicies && kind.Role == KindRole.Policy;
-        var after = ObjectMerge.Apply(kind, current, isReplaced ? current : previous, ObjectPruner.Prune(kind, manifest));
+        var after = ObjectMerge.Apply(kind, current, previous, ObjectPruner.Prune(kind, manifest));
         return new AppliedObject(proposed, kind, ElementOf(before), ElementOf(after), before is null ? [] : [.. FieldDiff.Compare(before, after)])
         {
             HasPrevious = previous is not null,

@@ -12,19 +12,18 @@ internal sealed class Scenario
     private readonly Dictionary<ObjectId, WorkloadSpec> _workloads = [];
     private readonly HashSet<ObjectId> _hooks;
 
-    /// <param name="isPolicyTest">Whether the change's policies replace those of their names, and are enforced even in audit mode.</param>
     /// <exception cref="WhatIfException">The change is invalid.</exception>
-    public Scenario(ProposedChange change, LiveObjects live, ClusterLayout layout, bool isPolicyTest)
+    public Scenario(ProposedChange change, LiveObjects live, ClusterLayout layout)
     {
         (Change, Live, Nodes) = (change, live, new ClusterNodes(layout, live.Nodes));
         if (change.Drained.Except(Nodes.Names).FirstOrDefault() is { } unknown)
             throw new WhatIfException($"--drain {unknown}: there is no such node; kubectl get nodes lists them", "body", unknown);
-        Objects = ObjectChanges.Apply(change, live, replacesPolicies: isPolicyTest);
+        Objects = ObjectChanges.Apply(change, live);
         _hooks = [.. Objects.Where(applied => applied.Proposed.RunsFirst).Select(applied => applied.Id)];
         var parsed = new Dictionary<ObjectId, PolicyDefinition>();
         Now = new ObjectSet(live.Objects, ImmutableHashSet<ObjectId>.Empty, parsed, live.AssignedHints);
         var named = Objects.Select(applied => applied.Id).ToHashSet();
-        Proposed = new ObjectSet(LiveObjectsWith(Objects), isPolicyTest ? named : [],
+        Proposed = new ObjectSet(LiveObjectsWith(Objects), change.Enforces ? named : [],
             parsed.Where(policy => !named.Contains(policy.Key)).ToDictionary(), live.AssignedHints);
         Changes = Objects.Where(applied => applied.IsChanged || IsNewlyEnforced(applied.Id)).ToDictionary(applied => applied.Id);
 

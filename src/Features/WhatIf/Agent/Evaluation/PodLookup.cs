@@ -11,16 +11,15 @@ internal sealed class PodLookup
     private static readonly TimeSpan s_tolerance = TimeSpan.FromMinutes(3);
 
     private readonly Scenario _scenario;
-    private readonly bool _isByWorkload;
     private readonly Dictionary<(string, string), Pod> _byName;
     private readonly HashSet<(string, string)> _inApi;
     private readonly Dictionary<string, Pod> _latest = [];
     private readonly Dictionary<string, ImmutableArray<Pod>> _variants = [];
     private readonly ILookup<IpAddress, (Pod Pod, DateTimeOffset From, DateTimeOffset Until)> _byAddress;
 
-    public PodLookup(Scenario scenario, IEnumerable<NodeRequests> records, bool isByWorkload)
+    public PodLookup(Scenario scenario, IEnumerable<NodeRequests> records)
     {
-        (_scenario, _isByWorkload) = (scenario, isByWorkload);
+        _scenario = scenario;
         var recorded = records.SelectMany(node => node.Pods, (node, pod) => (Record: pod, node.Node)).OrderByDescending(entry => entry.Record.Last).ToArray();
         _byName = scenario.Pods.ToDictionary(pod => (pod.Namespace, pod.Info.Name));
         _inApi = [.. _byName.Keys];
@@ -76,7 +75,7 @@ internal sealed class PodLookup
         var siblings = _variants.GetValueOrDefault(pod.Workload, []);
         if (pod.Origin == PodOrigin.Live)
         {
-            return _isByWorkload && siblings.Length > 1 && RequestReader.IsInterchangeable(end)
+            return siblings.Length > 1 && RequestReader.IsInterchangeable(end)
                 ? [.. siblings.Prepend(pod).DistinctBy(_scenario.Budgets.VariantOf)] : [pod];
         }
         // A StatefulSet's pod comes back under its name, unless it was scaled away.

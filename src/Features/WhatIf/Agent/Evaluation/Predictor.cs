@@ -5,7 +5,6 @@ using Fabric.Messages;
 namespace Fabric.WhatIf.Agent;
 
 /// <summary>What a change does to one request.</summary>
-/// <param name="Effect"><see cref="Effect.Opened"/> for a request that fails now and would work again.</param>
 /// <param name="Before">The leg as it is now.</param>
 /// <param name="Leg">The leg as it would be.</param>
 internal sealed record Prediction(Request Request, Effect Effect, Leg Before, Leg Leg, string Reason, string? Remedy = null)
@@ -57,7 +56,7 @@ internal sealed class Predictor(Scenario scenario, Stages stages, ImmutableArray
         if ((request.Client.Unknown ?? request.Server.Unknown) is { } unknown && (request.Frontend is null || request.Client.Unknown is not null))
             return CompareUnknown(request, before, after, unknown);
         if (!before.Exists(Works))
-            return after.Find(Works) is { } restored ? new Prediction(request, Effect.Opened, before[0], restored, $"now: {before[0].Failure!.Reason}") : null;
+            return null;
 
         var lasting = Compare(request, server, before, stages.After, after);
         if (lasting is { Effect: Effect.Break })

@@ -6,11 +6,11 @@ using Fabric.Policy;
 namespace Fabric.WhatIf.Agent;
 
 /// <summary>Turns the nodes' records into requests: each only once, with its pods and its Service.</summary>
-internal sealed class RequestResolver(Scenario scenario, ImmutableArray<NodeRequests> records, bool isByWorkload)
+internal sealed class RequestResolver(Scenario scenario, ImmutableArray<NodeRequests> records)
 {
     public const ushort DnsPort = 53;
 
-    private readonly PodLookup _pods = new(scenario, records, isByWorkload);
+    private readonly PodLookup _pods = new(scenario, records);
 
     private readonly ILookup<IpAddress, Service> _byAddress = scenario.Now.Services.Values
         .SelectMany(service => service.ClusterIps.Concat(service.LoadBalancerIps).Concat(service.ExternalIps), (service, address) => (service, address))
@@ -64,7 +64,7 @@ internal sealed class RequestResolver(Scenario scenario, ImmutableArray<NodeRequ
         var client = flow.TranslatedSource is { } masqueraded ? $"{masqueraded}" : NameOf(request.Client);
         return (flow.Network, client, NameOf(request.Server), request.IsV6, flow.Protocol, flow.Port);
 
-        string NameOf(RecordedEnd end) => isByWorkload && end.Pod is { Origin: not PodOrigin.Unknown } pod ? pod.Workload : $"{end.End.Address}";
+        string NameOf(RecordedEnd end) => end.Pod is { Origin: not PodOrigin.Unknown } pod ? pod.Workload : $"{end.End.Address}";
     }
 
     private Frontend? FrontendOf(TrafficFlow flow, NodeName node)
@@ -110,7 +110,7 @@ internal sealed class RequestResolver(Scenario scenario, ImmutableArray<NodeRequ
         var resolver = scenario.Now.Services.Values
             .Where(service => service.Id.Namespace == "kube-system" && service.FindPort(PortRange.Udp, DnsPort) is not null)
             .OrderBy(service => service.Id.Name != "kube-dns").FirstOrDefault();
-        if (resolver?.ClusterIps is not [var address, ..] || !isByWorkload)
+        if (resolver?.ClusterIps is not [var address, ..])
             return [];
         var resolving = requests.Where(request => request.Flow.Port == DnsPort || request.Frontend?.Port == DnsPort).Select(r => r.Client.Name).ToHashSet();
         // Client libraries find the API server through environment variables.

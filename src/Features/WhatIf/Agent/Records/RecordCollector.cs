@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Text.Json;
-using System.Text.Json.Serialization.Metadata;
 using Fabric.Actors;
 using Fabric.Agent.Cluster;
 using Fabric.Agent.Options;
@@ -8,7 +7,6 @@ using Fabric.Agent.Remoting;
 using Fabric.Cluster;
 using Fabric.Datapath.Reconcile;
 using Fabric.DomainNames.Agent;
-using Fabric.FlowRecords;
 using Fabric.FlowRecords.Agent;
 using Fabric.Messages;
 using Fabric.Policy;
@@ -88,8 +86,7 @@ internal sealed class RecordCollector(
             using var linked = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
             try
             {
-                var requests = await GetAsync(other, limited.ToPath(), RequestJson.Default.NodeRequests, linked.Token)
-                    ?? await QueryEarlierReleaseAsync(other, limited, linked.Token) with { Proxy = proxy };
+                var requests = await QueryAsync(other, limited, linked.Token);
                 responding.Add(other.Node);
                 return requests;
             }
@@ -105,38 +102,17 @@ internal sealed class RecordCollector(
         }
     }
 
-    /// <summary>During an upgrade, an agent may lack the route. It has the same records, but must send them all.</summary>
-    private async Task<NodeRequests> QueryEarlierReleaseAsync(MemberView other, RequestQuery query, CancellationToken cancellationToken)
-    {
-        var missing = new IOException($"its agent records no connections: it has version {other.Version}");
-        var lastDay = await GetAsync(other, PolicyPaths.Connections, PolicyResultJson.Default.ConnectionsResult, cancellationToken) ?? throw missing;
-        if (lastDay is { Fault: { } fault, Since: null })
-            return NodeRequests.None(other.Node, time.GetUtcNow(), fault);
-        var path = new TrafficQuery(query.Since, null, TrafficFilter.All) { Limit = TrafficQuery.MaxLimit }.ToPath();
-        var records = await GetAsync(other, path, TrafficJson.Default.TrafficResult, cancellationToken) ?? throw missing;
-        var open = lastDay.Connections.Where(connection => connection.Open).Select(c => (c.Network, c.Source, c.Target, c.Protocol, c.Port)).ToHashSet();
-        var start = records.Records.Select(record => record.First).Append(lastDay.Since ?? time.GetUtcNow()).Min();
-        var requests = RequestReader.Reduce(records, lastDay.Pods, start, query,
-            flow => open.Contains((flow.Network, flow.Source.Address, flow.Target.Address, flow.Protocol, flow.Port)), dns: null);
-        return requests with { Fault = lastDay.Fault };
-    }
-
-    /// <returns>Null if the agent's release does not have the route.</returns>
-    private async Task<T?> GetAsync<T>(MemberView other, string path, JsonTypeInfo<T> json, CancellationToken cancellationToken)
-        where T : class
+    private async Task<NodeRequests> QueryAsync(MemberView other, RequestQuery query, CancellationToken cancellationToken)
     {
         if (remoting is null)
             throw new IOException("other nodes can't be queried through this agent: it runs with --remoting-address off");
         var status = 0;
         using var body = new MemoryStream();
         IpAddress? underlay = other.UnderlayAddresses.IsEmpty ? null : other.UnderlayAddresses[0];
-        await remoting.QueryAsync(other.Node, underlay?.ToIPAddress(), path, code => status = code, body, cancellationToken);
+        await remoting.QueryAsync(other.Node, underlay?.ToIPAddress(), query.ToPath(), code => status = code, body, cancellationToken);
         body.Position = 0;
-        return status switch
-        {
-            200 => JsonSerializer.Deserialize(body, json) ?? throw new JsonException("the response is empty"),
-            404 => null,
-            _ => throw new IOException(JsonSerializer.Deserialize(body, AdminJson.Default.AdminError)?.Error),
-        };
+        return status == 200
+            ? JsonSerializer.Deserialize(body, RequestJson.Default.NodeRequests) ?? throw new JsonException("the response is empty")
+            : throw new IOException(JsonSerializer.Deserialize(body, AdminJson.Default.AdminError)?.Error);
     }
 }

@@ -25,7 +25,8 @@ internal sealed class WhatIfReport(Evaluation evaluation)
         ChangeFinding[] findings = [.. FromPredictions(), .. FromOpenings(), .. FromExposures(), .. FromRefusals(), .. FromBudgets(), .. FromExternalNames()];
         findings = [.. findings, .. FromDoubts(findings)];
         var drains = Scenario.Change.Drained.Select(node => new ChangedObject(new ObjectId("Node", null, node), "--drain", ObjectAction.Drained));
-        var changes = Scenario.Changes.Values.Select(change => new ChangedObject(change.Id, change.Proposed.File, change.Action)).Concat(drains);
+        var changes = Scenario.Changes.Values.Select(change => new ChangedObject(change.Id, change.Proposed.File, change.Action, CountPods(change.Id)))
+            .Concat(drains);
         var routes = evaluation.Requests.Where(request => !request.IsAssumed).DistinctBy(RouteOf);
         return new WhatIfResult(evaluation.At, evaluation.Gaps.Since, evaluation.Records.Nodes.Count(node => node.Fault is null), routes.Count(),
             [.. changes.OrderBy(change => $"{change.Id}", StringComparer.Ordinal)],
@@ -37,6 +38,10 @@ internal sealed class WhatIfReport(Evaluation evaluation)
 
     private static string Describe(IEnumerable<PortRange> ports) =>
         Probes.JoinPorts(ports) is var joined && Probes.AllPorts.All(joined.Contains) ? "all ports" : string.Join(", ", joined);
+
+    private int? CountPods(ObjectId id) => Scenario.Proposed.Policies.GetValueOrDefault(id) is { } policy
+        ? evaluation.Stages.After.Pods.Count(pod => Scenario.Proposed.Selects(policy.Subject, pod))
+        : null;
 
     private string NameOf(Pod pod) => evaluation.Team?.NameOf(pod) ?? pod.Workload;
 
@@ -54,8 +59,8 @@ internal sealed class WhatIfReport(Evaluation evaluation)
     private IEnumerable<ChangeFinding> FromPredictions() =>
         from prediction in evaluation.Predictions
         // A team learns nothing about others, except that they would lose a connection.
-        where prediction.Effect != Effect.Opened && (prediction.Effect != Effect.Source || evaluation.Team is null || prediction.Service is not null
-            || prediction.Request.Client.Pod?.Namespace == evaluation.Team.Namespace)
+        where prediction.Effect != Effect.Source || evaluation.Team is null || prediction.Service is not null
+            || prediction.Request.Client.Pod?.Namespace == evaluation.Team.Namespace
         group prediction by RouteOf(prediction.Request) into route
         let effect = route.Min(prediction => prediction.Effect)
         // The order makes the wording independent of which node answered first.
@@ -179,16 +184,15 @@ internal sealed class WhatIfReport(Evaluation evaluation)
     {
         if (!Scenario.Change.HasBase && Scenario.Objects.Any(applied => applied.After is not null))
             yield return "what would be deleted, and whether the objects that are not evaluated change: pass the previous manifests with --base";
+        if (Scenario.Objects.Any(applied => Scenario.Proposed.Policies.GetValueOrDefault(applied.Id) is { IsAudited: true }))
+            yield return "what the policies in audit mode would drop if they were enforced: pass --enforce";
         if (Scenario.Changes.Count == 0 && Scenario.Change.Drained.IsEmpty)
             yield break;
         yield return "connections that were not made in this period, such as those of a monthly job, and the nodes' own connections to external addresses";
-        var changesWorkloads = Scenario.Changes.Values.Any(change => change.Kind.Role == KindRole.Workload);
-        if (changesWorkloads)
+        if (Scenario.Changes.Values.Any(change => change.Kind.Role == KindRole.Workload))
             yield return "the new pods' code and configuration, whether they become ready, and on which nodes they run";
         if (!Scenario.Change.Drained.IsEmpty)
             yield return "where evicted pods would run, and whether a PodDisruptionBudget would hold up the drain";
-        if (changesWorkloads && !Scenario.Live.ListedKinds.Contains(EvaluatedKind.Deployment))
-            yield return "the cluster's workloads, which the agents may not list: apply this version's RBAC manifests";
         if (evaluation.Team is not null)
             yield return "whether other namespaces' policies select your pods by a version label";
     }

@@ -16,9 +16,9 @@ internal sealed class UpgradeReview
     public UpgradeReview(UpgradeInput input)
     {
         _input = input;
-        _scenario = new Scenario(new ProposedChange("", [], [], []), input.Cluster.ToLiveObjects(), UpgradeLayout.Of(input), isPolicyTest: false);
+        _scenario = new Scenario(new ProposedChange("", [], [], []), input.Cluster.ToLiveObjects(), UpgradeLayout.Of(input));
         _scenario.Pods.AddRange(input.Cluster.ToPods().Select(_scenario.Factory.FromObject));
-        var lookup = new PodLookup(_scenario, input.Nodes, isByWorkload: true);
+        var lookup = new PodLookup(_scenario, input.Nodes);
         var recorded =
             from record in input.Records
             from end in new[] { record.Flow.Source, record.Flow.Target }

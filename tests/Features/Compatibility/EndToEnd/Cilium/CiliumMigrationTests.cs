@@ -53,7 +53,7 @@ public sealed class CiliumMigrationTests(CiliumLab lab) : IClassFixture<CiliumLa
         lab.Cluster.Apply(Policy);
         var before = await lab.PodsAsync(s_workloads);
         _manual.Shell($$"""
-            echo 'image: {repository: registry.example/fabric, tag: 0.1.0}' >values.yaml
+            echo 'image: {repository: registry.example/fabric, tag: 0.2.0}' >values.yaml
             echo 'options: {datapath-type: {{LabDatapath.Default.Type}} }' >>values.yaml
             """);
         MustNameWhatMustChange();

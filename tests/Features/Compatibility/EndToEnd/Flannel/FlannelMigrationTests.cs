@@ -26,7 +26,7 @@ public sealed class FlannelMigrationTests(HelmLab lab) : IClassFixture<HelmLab>
     {
         CreateFlannelCluster();
         await lab.PodsAsync("web");
-        _manual.Shell("echo 'image: {repository: registry.example/fabric, tag: 0.1.0}' >values.yaml");
+        _manual.Shell("echo 'image: {repository: registry.example/fabric, tag: 0.2.0}' >values.yaml");
         _manual.Run(Page, "From flannel");
 
         await RunOnAsync(0, "Move a node");

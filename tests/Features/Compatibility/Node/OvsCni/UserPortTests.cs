@@ -33,7 +33,6 @@ public sealed class UserPortTests
 
         Assert.Equal(["192.0.2.7/24"], _port.State.Addresses.Select(a => a.ToString()));
         Assert.Equal([mirror], _port.State.Request!.UserBridge!.Mirrors!.Value.AsEnumerable());
-        Assert.Equal(_port.State.Request.UserBridge, Assert.IsType<PortEvent.UserBridgePortChanged>(Assert.Single(_port.Events(new RestoreBridge(1)))).Port);
         Assert.Equal(PortStage.Ready, _port.State.Stage);
         _port.When(new Command.Detach(s_attachment, "DEL"));
         Assert.Contains(new Effect.CallDriver(new DriverCall.LeaveBridge(s_attachment, 2)), _port.Effects);

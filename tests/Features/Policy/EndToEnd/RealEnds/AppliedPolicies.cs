@@ -36,7 +36,6 @@ internal sealed class AppliedPolicies(RealEndsLab lab)
         PolicyRef[] reported =
             [.. result.Rules.Select(rule => rule.Policy), .. result.Pods.SelectMany(pod => pod.IngressPolicies.Concat(pod.EgressPolicies)), .. result.Audited];
         var expected = _applied.Where(policy => policy.Pods.Any(pod => pod.Node == node)).Select(policy => policy.Name);
-        // The first TrafficPolicy has faults until the new cluster has finalized its journal format.
         return result.Faults.IsEmpty && reported.Select(policy => policy.Name).ToHashSet().SetEquals(expected);
     }
 

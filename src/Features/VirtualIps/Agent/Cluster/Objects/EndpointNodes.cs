@@ -10,7 +10,7 @@ namespace Fabric.VirtualIps.Agent;
 internal sealed class EndpointNodes(SharedWatch<EndpointSliceObject> watch)
 {
     private readonly SharedInformer<EndpointSliceObject, Slice> _slices = new(watch, Slice.ForService);
-    private readonly AsyncSignal _firstUse = new();
+    private readonly ChangeSignal _firstUse = new();
     private (object Slices, ILookup<ObjectKey, Slice> ByService)? _cache;
 
     /// <param name="Ready">The nodes with endpoints that take new connections.</param>
@@ -37,7 +37,7 @@ internal sealed class EndpointNodes(SharedWatch<EndpointSliceObject> watch)
     /// <summary>Whether all EndpointSlices have been read. The first call starts reading them.</summary>
     public bool StartAndCheckSynced()
     {
-        _firstUse.Set();
+        _firstUse.Raise();
         return _slices.HasSynced;
     }
 
@@ -51,7 +51,7 @@ internal sealed class EndpointNodes(SharedWatch<EndpointSliceObject> watch)
 
     public async Task RunAsync(CancellationToken cancellationToken)
     {
-        await _firstUse.WaitAsync(cancellationToken);
+        await _firstUse.NextAsync(cancellationToken);
         await _slices.RunAsync(cancellationToken);
     }
 

@@ -15,7 +15,6 @@ namespace Fabric.VirtualIps.Agent;
 public sealed class KubernetesAddressObjects(IKubernetesApi api, ServiceWatches watches, IEnumerable<IAddressClaimSource> otherSources, NodeName node,
     WorkQueues queues, ILogger log) : IAddressObjects
 {
-    // A cluster with the manifests of an earlier release lacks this CRD.
     private readonly Informer<AddressPoolObject, AddressPoolObject> _pools =
         new(api, AddressPoolObject.Resource, ObjectQuery.All, p => p, queues.Time, log) { IsOptional = true };
 

@@ -2,21 +2,20 @@ using Fabric.FlowRecords;
 using Fabric.Messages;
 using Fabric.Policy;
 using Fabric.WhatIf;
-using Fabric.WhatIf.Agent;
 using static Fabric.Node.Tests.WhatIf.Yaml;
 
 namespace Fabric.Node.Tests.WhatIf;
 
-/// <summary><c>policy test</c> in a cluster with a web server, a job, and a database, which their connections go to.</summary>
+/// <summary>Changes of policies in a cluster with a web server, a job, and a database, which their connections go to.</summary>
 [Trait("Feature", "what-if")]
-public sealed class PolicyTestTests
+public sealed class PolicyChangeTests
 {
     private static readonly string s_allowance = Yaml.Policy("db", "app: db", From("app: web", 5432)),
         s_defaultDeny = Yaml.Policy("default-deny", "", "policyTypes: [Ingress]");
 
     private readonly ChangeLab _lab = new();
 
-    public PolicyTestTests()
+    public PolicyChangeTests()
     {
         _lab.AddPod("web", "app=web");
         _lab.AddPod("job", "app=job");
@@ -26,29 +25,27 @@ public sealed class PolicyTestTests
     [Fact]
     public async Task It_says_whom_a_policy_would_cut_off_who_decides_and_what_to_change()
     {
-        var answer = await RecordUsual().TestAsync(s_allowance);
+        var answer = await RecordUsual().PredictAsync(s_allowance);
 
-        Assert.Equal(["shop/job → shop/db tcp/5432", "shop/web → shop/db tcp/22"], Sorted(answer.Cut));
-        Assert.All(answer.Cut,
-            c => Assert.Equal(("no rule of NetworkPolicy shop/db allows it", "NetworkPolicy shop/db"), (c.Reason, $"{Assert.Single(c.Policies)}")));
+        Assert.Equal(["shop/job → shop/db tcp/5432", "shop/web → shop/db tcp/22"], Sorted(Cut(answer)));
+        Assert.All(Cut(answer), c => Assert.Equal("no rule of NetworkPolicy shop/db allows it", c.Reason));
         Assert.Contains("add this ingress rule to a NetworkPolicy that selects only the workload of pod shop/db: "
-            + """{from: [{podSelector: {matchLabels: {"app": "web"}}}], ports: [{protocol: TCP, port: 22}]}""", answer.Cut.Select(c => c.Remedy));
-        Assert.Empty(answer.Allowed);
-        Assert.Equal((1, 3, true), (Assert.Single(answer.Policies).Pods, answer.Connections, answer.IsComplete));
+            + """{from: [{podSelector: {matchLabels: {"app": "web"}}}], ports: [{protocol: TCP, port: 22}]}""", Cut(answer).Select(c => c.Remedy));
+        Assert.Equal((1, 3, 0), (Assert.Single(answer.Changes).Pods, answer.Requests, answer.Missing.Length));
     }
 
     [Fact]
     public async Task A_cluster_wide_policy_names_the_rule_that_denies()
     {
-        var answer = await RecordUsual().TestAsync("""
+        var answer = await RecordUsual().PredictAsync("""
             { "apiVersion": "policy.networking.k8s.io/v1beta1", "kind": "ClusterNetworkPolicy", "metadata": { "name": "no-ssh" }, "spec": {
               "tier": "Admin", "priority": 10, "subject": { "namespaces": {} },
               "ingress": [{ "action": "Deny", "from": [{ "namespaces": {} }], "protocols": [{ "tcp": { "destinationPort": { "number": 22 } } }] }] } }
             """);
 
-        var cut = Assert.Single(answer.Cut);
-        Assert.Equal(("shop/web → shop/db tcp/22", "denied by ClusterNetworkPolicy no-ssh, ingress[0]", "ingress[0]"), (Text(cut), cut.Reason, cut.Rule));
-        Assert.Equal(3, answer.Policies[0].Pods);
+        var cut = Assert.Single(Cut(answer));
+        Assert.Equal(("shop/web → shop/db tcp/22", "denied by ClusterNetworkPolicy no-ssh, ingress[0]"), (Text(cut), cut.Reason));
+        Assert.Equal(3, answer.Changes[0].Pods);
     }
 
     [Fact]
@@ -63,13 +60,13 @@ public sealed class PolicyTestTests
         var blue = new NetworkName("blue");
         _lab.Record(new TrafficFlow(Attached("desk", "192.168.7.31"), Attached("ldap", "192.168.7.30"), PortRange.Tcp, 389) { Network = blue });
 
-        var answer = await _lab.Connect("desk", "ldap", 389).TestAsync("""
+        var answer = await _lab.Connect("desk", "ldap", 389).PredictAsync("""
             { "apiVersion": "k8s.cni.cncf.io/v1beta1", "kind": "MultiNetworkPolicy",
               "metadata": { "name": "quiet", "annotations": { "k8s.v1.cni.cncf.io/policy-for": "lan" } },
               "spec": { "podSelector": {}, "policyTypes": ["Ingress"] } }
             """);
 
-        var cut = Assert.Single(answer.Cut);
+        var cut = Assert.Single(Cut(answer));
         Assert.Equal((blue, "shop/desk → shop/ldap tcp/389", "no rule of MultiNetworkPolicy shop/quiet allows it"),
             (cut.Network!.Value, Text(cut), cut.Reason));
 
@@ -79,43 +76,31 @@ public sealed class PolicyTestTests
     }
 
     [Fact]
-    public async Task What_the_cluster_has_counts_and_a_changed_policy_replaces_its_former_self()
+    public async Task The_policies_of_the_cluster_count()
     {
-        var answer = await RecordUsual().Install(s_defaultDeny).TestAsync(s_allowance);
+        var answer = await RecordUsual().Install(s_defaultDeny).PredictAsync(s_allowance);
 
-        Assert.Empty(answer.Cut);
-        Assert.Equal(["shop/web → shop/db tcp/5432"], answer.Allowed.Select(Text));
-        Assert.Equal("now: no rule of NetworkPolicy shop/default-deny allows it", answer.Allowed[0].Reason);
-        Assert.Equal(3, (await _lab.TestAsync(Yaml.Policy("default-deny", "app: job", ""))).Allowed.Length);
-    }
-
-    [Theory]
-    [InlineData("default-deny")]
-    [InlineData("shop/default-deny")]
-    [InlineData("NetworkPolicy/shop/default-deny")]
-    public async Task A_policy_that_would_be_deleted_no_longer_counts(string name)
-    {
-        var answer = await RecordUsual().Install(s_defaultDeny).TestAsync("", name);
-
-        Assert.Equal(3, answer.Allowed.Length);
-        Assert.Equal([("NetworkPolicy shop/default-deny", true, 3)], answer.Policies.Select(p => ($"{p.Policy}", p.Deleted, p.Pods)));
-        Assert.Equal(["shop/db ingress", "shop/job ingress", "shop/web ingress"], answer.Opened.Select(o => $"{o.Pod} {EnumNames.Of(o.Direction)}"));
+        Assert.Equal(["Opened shop/web → shop/db tcp/5432"], answer.Findings.Select(finding => $"{finding.Effect} {Text(finding)}"));
     }
 
     [Fact]
-    public async Task A_policy_to_delete_that_does_not_exist_is_refused()
+    public async Task A_policy_with_a_misspelt_selector_is_named()
     {
-        var unknown = await Assert.ThrowsAsync<WhatIfException>(() => _lab.TestAsync("", "none"));
+        var answer = await RecordUsual().PredictAsync(Yaml.Policy("db", "app: bd", From("app: web", 5432)));
 
-        Assert.Equal(("delete", "none"), (unknown.Parameter, unknown.Value));
+        Assert.Equal(0, Assert.Single(answer.Changes).Pods);
     }
 
     [Fact]
-    public async Task A_policy_in_audit_mode_is_tested_as_enforced()
+    public async Task A_policy_in_audit_mode_drops_nothing_unless_it_is_evaluated_as_enforced()
     {
         var audited = Yaml.Policy("db", "app: db", From("app: web", 5432), "annotations: {fabric.cni.dev/audit: 'true'}");
 
-        Assert.Equal(2, (await RecordUsual().Install(audited).TestAsync(audited)).Cut.Length);
+        var asAudited = await RecordUsual().Install(audited).PredictAsync(audited);
+
+        Assert.Empty(asAudited.Findings);
+        Assert.Contains(asAudited.Limits, limit => limit.EndsWith("pass --enforce", StringComparison.Ordinal));
+        Assert.Equal(2, Cut(await _lab.PredictAsync(audited, enforces: true)).Length);
     }
 
     [Theory]
@@ -129,21 +114,21 @@ public sealed class PolicyTestTests
         _lab.Pass(TimeSpan.FromMinutes(1));
         _lab.AddPod("web-2", "app=web", host: 40);
 
-        var cut = Assert.Single((await _lab.Connect("web-2", "db", 5432).TestAsync(s_allowance)).Cut);
+        var cut = Assert.Single(Cut(await _lab.Connect("web-2", "db", 5432).PredictAsync(s_allowance)));
 
-        Assert.Equal(("shop/report (gone) → shop/db tcp/5432", false), (Text(cut), cut.Open));
+        Assert.Equal("shop/report → shop/db tcp/5432", Text(cut));
     }
 
     [Fact]
-    public async Task Clients_that_are_not_pods_are_listed_by_address_and_an_unknown_pod_is_undecided()
+    public async Task Clients_that_are_not_pods_are_named_and_an_unknown_pod_is_undecided()
     {
         foreach (var (address, kind) in new[] { ("10.244.1.2", TrafficEndKind.Node), ("10.244.1.42", TrafficEndKind.Pod) })
             _lab.Record(new TrafficFlow(new TrafficEnd(IpAddress.Parse(address), kind, new NodeName(ChangeLab.NodeA)), _lab.Pod("db"), PortRange.Tcp, 5432));
 
-        var answer = await _lab.Record(new TrafficFlow(_lab.Outside(7), _lab.Pod("db"), PortRange.Tcp, 5432)).TestAsync(s_allowance);
+        var answer = await _lab.Record(new TrafficFlow(_lab.Outside(7), _lab.Pod("db"), PortRange.Tcp, 5432)).PredictAsync(s_allowance);
 
-        Assert.Equal(["10.244.1.2 → shop/db tcp/5432", "198.51.100.7 → shop/db tcp/5432"], Sorted(answer.Cut));
-        Assert.StartsWith("no node has a record of the pod that had 10.244.1.42", Assert.Single(answer.Undecided!.Value).Reason, StringComparison.Ordinal);
+        Assert.Equal(["external clients → shop/db tcp/5432", "node node-a → shop/db tcp/5432"], Sorted(Cut(answer)));
+        Assert.StartsWith("no node has a record of the pod that had 10.244.1.42", Assert.Single(Undecided(answer)).Reason, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -153,9 +138,9 @@ public sealed class PolicyTestTests
     {
         _lab.Install(Workload("cart", "tier: front") + Yaml.Policy("db", "app: db", From("tier: front", 5432))).Connect("cart", "db", 5432);
 
-        var answer = await _lab.TestAsync(Workload("cart", $"tier: {label}") + Yaml.Policy("db", "app: db", From($"tier: {admitted}", 5432)));
+        var answer = await _lab.PredictAsync(Workload("cart", $"tier: {label}") + Yaml.Policy("db", "app: db", From($"tier: {admitted}", 5432)));
 
-        Assert.StartsWith(reason, Assert.Single(answer.Cut).Reason, StringComparison.Ordinal);
+        Assert.StartsWith(reason, Assert.Single(Cut(answer)).Reason, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -173,8 +158,8 @@ public sealed class PolicyTestTests
         var clusterIp = new TrafficEnd(IpAddress.Parse(_lab.Get("shop/kubernetes").Spec!.ClusterIP), TrafficEndKind.External);
         RecordUsual().Record(new TrafficFlow(_lab.Pod("web"), clusterIp, PortRange.Tcp, 443) { Service = new TrafficService(null, clusterIp.Address, 443) });
 
-        Assert.Equal([$"shop/web → {clusterIp} tcp/443"], Sorted((await _lab.TestAsync(Egress("10.244.0.0/16", "{port: 5432}, {port: 22}"))).Cut));
-        Assert.Equal(["shop/web → shop/db tcp/22", "shop/web → shop/db tcp/5432"], Sorted((await _lab.TestAsync(Egress("172.18.0.2/32", "{port: 6443}"))).Cut));
+        Assert.Equal(["shop/web → Service shop/kubernetes tcp/443"], Sorted(Cut(await _lab.PredictAsync(Egress("10.244.0.0/16", "{port: 5432}, {port: 22}")))));
+        Assert.Equal(["shop/web → shop/db tcp/22", "shop/web → shop/db tcp/5432"], Sorted(Cut(await _lab.PredictAsync(Egress("172.18.0.2/32", "{port: 6443}")))));
 
         static string Egress(string block, string ports) =>
             Yaml.Policy("out", "app: web", $"policyTypes: [Egress], egress: [{{to: [{{ipBlock: {{cidr: {block}}}}}], ports: [{ports}]}}]");
@@ -185,35 +170,34 @@ public sealed class PolicyTestTests
     {
         _lab.Supply = node => node.Node.Value == ChangeLab.NodeA ? NodeRequests.None(node.Node, _lab.Now, "it sleeps") : node;
 
-        var answer = await RecordUsual().TestAsync(s_allowance);
+        var answer = await RecordUsual().PredictAsync(s_allowance);
 
-        Assert.Equal((2, false), (answer.Cut.Length, answer.IsComplete));
-        Assert.Equal(["node-b"], answer.Nodes.Select(n => n.Value));
-        Assert.Equal(["node-a: it sleeps"], answer.FailedAgents.Select(s => $"{s.Node}: {s.Error}"));
+        Assert.Equal((2, 1), (Cut(answer).Length, answer.Nodes));
+        Assert.Equal(["node-a: it sleeps"], answer.Missing.Select(missing => $"{missing.Node}: {missing.Reason}"));
     }
 
     [Fact]
     public async Task Omitted_connections_and_departed_nodes_make_it_incomplete()
     {
         _lab.Supply = node => node with { Omitted = 1 };
-        Assert.False((await _lab.TestAsync(s_allowance)).IsComplete);
+        Assert.NotEmpty((await _lab.PredictAsync(s_allowance)).Missing);
 
         (_lab.Supply, _lab.Departed) = (node => node, [new NodeName("node-c")]);
-        Assert.False((await _lab.TestAsync(s_allowance)).IsComplete);
+        Assert.NotEmpty((await _lab.PredictAsync(s_allowance)).Missing);
     }
 
     [Fact]
     public async Task Each_remedy_allows_its_own_connection_and_no_other()
     {
         RecordUsual().Connect("job", "db", 22);
-        foreach (var (host, protocol) in new[] { (1, PortRange.Tcp), (2, PortRange.Tcp), (1, PortRange.Udp) })
+        foreach (var (host, protocol) in new[] { (1, PortRange.Tcp), (1, PortRange.Udp) })
             _lab.Record(new TrafficFlow(_lab.Outside(host), _lab.Pod("db"), protocol, 5432));
-        var cut = (await _lab.TestAsync(s_defaultDeny)).Cut;
-        Assert.Equal(7, cut.Length);
+        var cut = Cut(await _lab.PredictAsync(s_defaultDeny));
+        Assert.Equal(6, cut.Length);
         foreach (var connection in cut)
         {
-            var remedied = await _lab.TestAsync(s_defaultDeny + Yaml.Policy("remedy", "app: db", $"ingress: [{connection.Remedy!.Split(": ", 2)[1]}]"));
-            Assert.Equal([Text(connection)], cut.Select(Text).Except(remedied.Cut.Select(Text)));
+            var remedied = await _lab.PredictAsync(s_defaultDeny + Yaml.Policy("remedy", "app: db", $"ingress: [{connection.Remedy!.Split(": ", 2)[1]}]"));
+            Assert.Equal([Text(connection)], cut.Select(Text).Except(Cut(remedied).Select(Text)));
         }
     }
 
@@ -228,10 +212,10 @@ public sealed class PolicyTestTests
         _lab.Pass(TimeSpan.FromMinutes(1));
         _lab.Record(new TrafficFlow(_lab.Pod("web"), _lab.Outside(1), PortRange.Tcp, 443), isOpen: false);
 
-        var answer = await _lab.TestAsync(
+        var answer = await _lab.PredictAsync(
             Yaml.Policy("names", "", "policyTypes: [Egress], egress: [{ports: [{port: 53}]}]", "annotations: {fabric.cni.dev/egress-domains: 'a.test:443'}"));
 
-        Assert.Equal(cuts, answer.Cut.Length);
+        Assert.Equal(cuts, Cut(answer).Length);
     }
 
     [Theory]
@@ -244,10 +228,10 @@ public sealed class PolicyTestTests
     {
         _lab.Record(new TrafficFlow(_lab.Pod("web"), _lab.Outside(1) with { Domain = name, OtherDomains = other }, PortRange.Tcp, port), isOpen);
 
-        var answer = await _lab.TestAsync(
+        var answer = await _lab.PredictAsync(
             Yaml.Policy("names", "", "policyTypes: [Egress], egress: [{ports: [{port: 53}]}]", "annotations: {fabric.cni.dev/egress-domains: 'a.test:443'}"));
 
-        var results = answer.Cut.Select(c => $"cut: {c.Remedy}").Concat((answer.Undecided ?? []).Select(c => $"undecided: {c.Remedy}"));
+        var results = Cut(answer).Select(c => $"cut: {c.Remedy}").Concat(Undecided(answer).Select(c => $"undecided: {c.Remedy}"));
         Assert.StartsWith(expected, Assert.Single(results), StringComparison.Ordinal);
     }
 
@@ -258,8 +242,8 @@ public sealed class PolicyTestTests
     {
         var lab = CallAt(address, port);
 
-        Assert.Empty((await lab.TestAsync(AllowEgressTo("db"))).Cut);
-        Assert.Equal("shop/web → shop/db tcp/5432", Text(Assert.Single((await lab.TestAsync(AllowEgressTo("cache"))).Cut)));
+        Assert.Empty(Cut(await lab.PredictAsync(AllowEgressTo("db"))));
+        Assert.Equal($"shop/web → Service shop/db tcp/{port}", Text(Assert.Single(Cut(await lab.PredictAsync(AllowEgressTo("cache"))))));
 
         static string AllowEgressTo(string app) =>
             Yaml.Policy("out", "", $"policyTypes: [Egress], egress: [{{to: [{{podSelector: {{matchLabels: {{app: {app}}}}}}}]}}]");
@@ -268,18 +252,22 @@ public sealed class PolicyTestTests
     [Fact]
     public async Task A_Deny_rule_for_the_nodes_does_not_cut_a_pod_behind_a_node_port()
     {
-        var answer = await CallAt("192.0.2.1", 30080).TestAsync("""
+        var answer = await CallAt("192.0.2.1", 30080).PredictAsync("""
             { "apiVersion": "policy.networking.k8s.io/v1beta1", "kind": "ClusterNetworkPolicy", "metadata": { "name": "no-nodes" }, "spec": {
               "tier": "Admin", "priority": 10, "subject": { "namespaces": {} },
               "egress": [{ "action": "Deny", "to": [{ "networks": ["192.0.2.0/24"] }] }] } }
             """);
 
-        Assert.Empty(answer.Cut);
+        Assert.Empty(Cut(answer));
     }
 
-    private static string Text(TestedConnection c) => $"{c.Source} → {c.Target} {c.Service}";
+    private static ChangeFinding[] Cut(WhatIfResult result) => [.. result.Findings.Where(finding => finding.Effect <= Effect.Rollout)];
 
-    private static IEnumerable<string> Sorted(IEnumerable<TestedConnection> connections) => connections.Select(Text).Order(StringComparer.Ordinal);
+    private static ChangeFinding[] Undecided(WhatIfResult result) => [.. result.Findings.Where(finding => finding.Effect == Effect.Undecided)];
+
+    private static string Text(ChangeFinding finding) => $"{finding.From} → {finding.To} {finding.Port}";
+
+    private static IEnumerable<string> Sorted(IEnumerable<ChangeFinding> connections) => connections.Select(Text).Order(StringComparer.Ordinal);
 
     private ChangeLab RecordUsual() => _lab.Connect("web", "db", 5432).Connect("job", "db", 5432, isOpen: false).Connect("web", "db", 22, isOpen: false);
 
