@@ -13,7 +13,7 @@ namespace Fabric.IpPools.Agent;
 /// <summary>Gives a pod's first interface the addresses of its pool, or refuses the ADD. Lives on the event loop.</summary>
 internal sealed class PoolAddressSource(
     PoolSelector selector, PoolWatch poolWatch, MissedPoolReporter missedPools, WaitingPodReporter waitingPods, PoolBlockManager blockManager,
-    PoolAnnotator annotator, ClaimBinder claims, LocalBlocks blocks, NodeProjection projection, KubernetesLink kubernetes, TimeProvider time)
+    ClaimBinder claims, LocalBlocks blocks, NodeProjection projection, KubernetesLink kubernetes, TimeProvider time)
     : IPodAddressSource
 {
     public const string AddressPending = "FabricAddressPending";
@@ -50,7 +50,6 @@ internal sealed class PoolAddressSource(
     {
         claims.OnAddCompleted(attachment);
         missedPools.Wake();
-        annotator.Wake();
     }
 
     private async Task<(AddressGrant? Grant, CniError? Error)> GrantAsync(

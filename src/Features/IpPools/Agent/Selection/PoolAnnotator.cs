@@ -19,13 +19,23 @@ internal sealed class PoolAnnotator(IKubernetesApi api, KnownPods pods, NodeProj
     private readonly ObjectWriter _writer = new(api, queues, "pool-annotations", "the annotation with a pod's PodIPPool can't be written; retrying", log);
     private readonly ChangeSignal _changed = new();
 
-    /// <summary>Called when a pod was attached.</summary>
-    public void Wake() => _changed.Raise();
-
-    public Task RunAsync(CancellationToken cancellationToken) => TaskGroup.RunAsync(token =>
-    [
-        _writer.RunAsync(token), pods.CacheChanged.SubscribeAsync(Wake, token), _changed.SubscribeAsync(Plan, s_minInterval, queues.Time, token),
-    ], cancellationToken);
+    public async Task RunAsync(CancellationToken cancellationToken)
+    {
+        // An ADD may be answered before the node's state has its port, so the end of the ADD is too early.
+        projection.Changed += _changed.Raise;
+        try
+        {
+            await TaskGroup.RunAsync(token =>
+            [
+                _writer.RunAsync(token), pods.CacheChanged.SubscribeAsync(_changed.Raise, token),
+                _changed.SubscribeAsync(Plan, s_minInterval, queues.Time, token),
+            ], cancellationToken);
+        }
+        finally
+        {
+            projection.Changed -= _changed.Raise;
+        }
+    }
 
     private void Plan()
     {
