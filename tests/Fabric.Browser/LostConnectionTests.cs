@@ -15,7 +15,7 @@ public sealed class LostConnectionTests(BrokenPage broken) : IClassFixture<Broke
         var answer = page.GetByRole(AriaRole.Main);
         await Expect(answer.GetByRole(AriaRole.Heading, new() { Name = "can't reach" })).ToBeVisibleAsync();
         await Expect(answer.GetByRole(AriaRole.Listitem).Filter(new() { HasText = "NetworkPolicy shop/lock-database" }).First).ToBeVisibleAsync();
-        await Expect(answer.GetByText("rule for only")).ToBeVisibleAsync();
+        await Expect(answer.GetByText("but only pods app=backup")).ToBeVisibleAsync();
     });
 
     [SkippableFact]

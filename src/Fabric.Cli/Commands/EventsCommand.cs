@@ -20,6 +20,8 @@ internal sealed class EventsCommand(CommonOptions common)
     {
         Arity = ArgumentArity.ZeroOrOne,
     };
+
+    private readonly NameOption _pod = new("--pod", "Show only the events of", NameKinds.Pods | NameKinds.Address);
     private readonly NamespaceOptions _namespaces = new(common, NamespaceUse.Filter);
     private readonly Option<string?> _container = new("--container")
     {
@@ -60,7 +62,7 @@ internal sealed class EventsCommand(CommonOptions common)
         var command = new Command(Name,
             "Shows this node's events: time, milliseconds since the request's previous event, entity, event.")
         {
-            _subject, _container, _node, _entity, _correlation, _kind, _since, _until, _limit, _follow, _history.Journals,
+            _subject, _pod, _container, _node, _entity, _correlation, _kind, _since, _until, _limit, _follow, _history.Journals,
         };
         _namespaces.AddTo(command);
         command.SetAction(RunAsync);
@@ -70,7 +72,9 @@ internal sealed class EventsCommand(CommonOptions common)
     private async Task<int> RunAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
         var (now, scope) = (DateTimeOffset.UtcNow, _namespaces.Read(parsed));
-        var (query, selection) = (ParseQuery(parsed, now), scope.ReadSelection(parsed, _subject));
+        if (parsed.GetValue(_subject) is not null && parsed.GetValue(_pod) is not null)
+            throw new CommandException(ExitCode.Usage, "NAME and --pod mean the same: give one of them");
+        var (query, selection) = (ParseQuery(parsed, now), scope.ReadSelection(parsed, _subject) ?? scope.ReadSelection(parsed, _pod));
         if (selection?.Name is { Kind: EndpointKind.Node } node)
         {
             query = query.Node is null ? query with { Node = CommonOptions.ParseNode(node.Name) }

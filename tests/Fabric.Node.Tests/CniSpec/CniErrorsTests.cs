@@ -85,7 +85,8 @@ public sealed class CniErrorsTests
 
     [Fact]
     public void Every_code_that_the_agent_sends_is_in_the_table() => Assert.Equal(
-        Enum.GetValues<CniErrorCode>().Except([CniErrorCode.ProtocolMismatch]).Select(c => (int)c).Order(), Table.Select(row => (int)row[1]).Distinct().Order());
+        Enum.GetValues<CniErrorCode>().Except([CniErrorCode.ProtocolMismatch]).Select(c => (int)c).Order(),
+        Table.Select(row => (int)row[1]).Distinct().Order());
 
     [Fact]
     public void A_delegates_error_keeps_its_code_and_a_log_goes_to_the_details()

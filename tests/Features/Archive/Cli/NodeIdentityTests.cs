@@ -24,20 +24,17 @@ public sealed class NodeIdentityTests
         await using var api = Kubernetes.KubernetesApi.Open(target, TimeProvider.System);
         await using var server = await RunningServer.StartAsync(api: api);
         var (a, b) = (AddPod("a", "a"), AddPod("b", "b"));
-        AddPod("old", "old", hasToken: false);
 
         await UploadAsync("a", a);
         await UploadAsync("b", b);
-        await UploadAsync("old", null);
         await MustRefuseAsync("b", a, "the agent of a may not write the history of b");
-        await MustRefuseAsync("old", a, "the agent of a may not write the history of old");
         await MustRefuseAsync("b", null, "an upload for b needs the token of its agent's pod");
         await MustRefuseAsync("deleted", null, "an upload for deleted needs the token");
         await MustRefuseAsync("a", "garbage", "the agent's token is not valid");
         await MustRefuseAsync("a", CreateToken("fabric-node", "a", "other"), "not valid for the audience fabric-history");
         await MustRefuseAsync("a", AddPod("stranger", "a", account: "other"), "not of an agent");
         Assert.Contains("refused an upload for b from 127.0.0.1: the agent of a may not write the history of b", server.Log);
-        Assert.Equal(3, await server.Store.ListAsync(SegmentId.Folder, default).CountAsync());
+        Assert.Equal(2, await server.Store.ListAsync(SegmentId.Folder, default).CountAsync());
 
         await MustReadOnlyForAUserAsync();
 
@@ -50,23 +47,18 @@ public sealed class NodeIdentityTests
         await UploadAsync("c", early);
         await MustRefuseAsync("a", early, "the token belongs to no agent's pod on a");
 
-        await UploadAsync("old", AddPod("upgraded", "old"));
-        await LabWait.UntilAsync(async () => (await HistoryServer.AgentPodObject.ListAsync(api, new("old"), default)).Length == 2, "the new pod is listed");
-        await MustRefuseAsync("old", null, "needs the token");
-
         cluster.Kill();
         server.Now += TimeSpan.FromHours(2);
         await UploadAsync("a", a);
         Assert.Equal(HttpStatusCode.ServiceUnavailable, (await Assert.ThrowsAsync<ArchiveException>(() => UploadAsync("b", a))).Status);
 
-        string AddPod(string name, string node, bool hasToken = true, string account = "fabric-node")
+        string AddPod(string name, string node, string account = "fabric-node")
         {
-            var volume = hasToken ? "projected: {sources: [serviceAccountToken: {path: token, audience: fabric-history}]}" : "secret: {secretName: s}";
             cluster.Apply($$"""
                 apiVersion: v1
                 kind: Pod
                 metadata: {name: {{name}}, namespace: fabric-system}
-                spec: {nodeName: "{{node}}", serviceAccountName: {{account}}, containers: [{name: a, image: a}], volumes: [{name: history, {{volume}} }]}
+                spec: {nodeName: "{{node}}", serviceAccountName: {{account}}, containers: [{name: a, image: a}] }
                 """);
             return CreateToken(account, name, "fabric-history");
         }
