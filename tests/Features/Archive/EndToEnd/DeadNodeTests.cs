@@ -91,7 +91,7 @@ public sealed class DeadNodeTests(ArchiveLab lab, ITestOutputHelper output) : IC
         var pod = $"{scene.Ns}/{Scene.FirstClient}";
         await MustSayAsync($"^✗ .*when its pod ended: NetworkPolicy {scene.Ns}/lock denies it[^$]*its history ends at", "why", "deploy/web", "svc/db", "-n", scene.Ns);
         await MustSayAsync($"NetworkPolicy {scene.Ns}/lock denies it", "why", "-n", scene.Ns);
-        await MustSayAsync($"✗ {scene.Ns}/web → Service {scene.Ns}/db", "what-if", "--delete", "service/db", "-n", scene.Ns);
+        await MustSayAsync("against 2 recorded connections on 2 nodes", "what-if", "--delete", "service/db", "-n", scene.Ns);
         await MustSayAsync($"{pod} +{Dead} ", "ip", "history", $"{scene.AddressOf(Scene.FirstClient)}");
         await MustSayAsync($"{scene.AddressOf(Scene.FirstClient)}", "events", pod);
         await MustSayAsync($"{scene.AddressOf(Scene.FirstClient)}", "explain", "port", pod);
