@@ -227,9 +227,16 @@ public sealed partial class SecondaryInterfacesTests(FurtherInterfacesLab lab) :
 
     [SkippableFact]
     [Trait("Tier", "all")]
-    public Task The_last_release_carries_them_on_and_the_next_agent_takes_them_back() => lab.TestAsync(async () =>
+    public Task The_last_release_carries_them_on_and_the_next_agent_takes_them_back()
     {
-        Skip.If(Shipped.ReleasedAgent is null, "no earlier agent is at hand (make test-all builds it)");
+        var released = new FurtherInterfacesLab();
+        return released.TestFromLastReleaseAsync(new SecondaryInterfacesTests(released).RollBackAndUpgradeAsync);
+    }
+
+    private Task RollBackAndUpgradeAsync() => lab.TestAsync(async () =>
+    {
+        lab.First.Program = null;
+        await lab.First.CrashAndRestartAsync();
         await CreateAsync("back", "10.79.0.0/16");
         using var pod = await AddAsync(lab.First, "back-1", (Nfn, """{"interface":[{"name":"back","defaultGateway":"true"}]}"""));
         using var other = await AddAsync(lab.First, "back-2", (Nfn, """{"interface":[{"name":"back"}]}"""));

@@ -9,7 +9,7 @@ public abstract class EndToEndLab(int nodeCount, params (string Name, string Val
     private readonly List<EndToEndNode> _nodes = [];
     private List<EndToEndNodeBaseline> _baselines = [];
     private LabUnderlay? _underlay;
-    private string? _folder;
+    private string? _folder, _firstProgram;
 
     public IReadOnlyList<EndToEndNode> Nodes => _nodes;
 
@@ -50,8 +50,25 @@ public abstract class EndToEndLab(int nodeCount, params (string Name, string Val
     public EndToEndNode NewNode()
     {
         var node = new EndToEndNode(UnderlayOf(_nodes.Count), _folder!, options.ToDictionary(o => o.Name, o => o.Value));
+        node.Program = _firstProgram;
         Prepare(node);
         return node;
+    }
+
+    /// <summary>Runs one test in a cluster that the last release has founded. That release can't run in a new cluster, which has the newest format.</summary>
+    public async Task TestFromLastReleaseAsync(Func<Task> test)
+    {
+        Skip.If(Shipped.ReleasedAgent is null, "no earlier agent is at hand (make test-all builds it)");
+        _firstProgram = Shipped.ReleasedAgent;
+        try
+        {
+            await InitializeAsync();
+            await test();
+        }
+        finally
+        {
+            await DisposeAsync();
+        }
     }
 
     public Task DisposeAsync()

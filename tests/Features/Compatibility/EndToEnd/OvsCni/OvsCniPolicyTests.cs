@@ -120,10 +120,14 @@ public sealed class OvsCniPolicyTests(PolicyLab lab) : IClassFixture<PolicyLab>
     });
 
     [SkippableFact]
-    public Task A_pod_of_the_last_release_keeps_its_connections_and_loses_the_rules_inside_it() => TestAsync(async () =>
+    public Task A_pod_of_the_last_release_keeps_its_connections_and_loses_the_rules_inside_it()
     {
-        Skip.If(Shipped.ReleasedAgent is null, "no earlier agent is at hand (make test-all builds it)");
-        await RestartAsync(Shipped.ReleasedAgent);
+        var released = new PolicyLab();
+        return released.TestFromLastReleaseAsync(new OvsCniPolicyTests(released).UpgradeAndRollBackAsync);
+    }
+
+    private Task UpgradeAndRollBackAsync() => TestAsync(async () =>
+    {
         PutPolicy("web");
         using var web = await AttachAsync("web", Web);
         using var other = await AttachAsync("other", Other);
