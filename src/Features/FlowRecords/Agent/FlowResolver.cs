@@ -41,6 +41,7 @@ internal sealed class FlowResolver(NodeName node, ImmutableArray<Cidr> notMasque
     /// <summary>Connections that the host translates to a pod, as the bridge sees them. Only the host's entry has the dialled address.</summary>
     private readonly Dictionary<ConnectionTuple, DateTimeOffset> _forwardedByHost = [];
 
+    private readonly DialledAddresses _dialled = new();
     private NodeSnapshot _snapshot = new(NodeState.Initial, ImmutableDictionary<(NetworkName?, IpAddress), TrafficEnd>.Empty, AuditedPolicies.None);
     private AddressMap _addresses = AddressMap.Of(NodeState.Initial, null);
 
@@ -101,6 +102,7 @@ internal sealed class FlowResolver(NodeName node, ImmutableArray<Cidr> notMasque
     {
         RemoveOld(_translatedByHost);
         RemoveOld(_forwardedByHost);
+        _dialled.RemoveOlder(now, s_natEntryLifetime);
 
         void RemoveOld<T>(Dictionary<T, DateTimeOffset> entries)
             where T : notnull
@@ -130,7 +132,7 @@ internal sealed class FlowResolver(NodeName node, ImmutableArray<Cidr> notMasque
         var isClusterIp = isDefault && !IsHost(flow.Target) && bridge.ServiceCidrs?.Any(cidr => cidr.Contains(key.Target)) == true;
         flow = flow with
         {
-            Service = key.OriginalTarget is var (address, port) ? _frontends.Find(address, key.Protocol, port)
+            Service = key.OriginalTarget is not null ? ServiceOf(key)
                 : isClusterIp ? _frontends.Find(key.Target, key.Protocol, key.Port)
                 : _frontends.Find(key.Frontend),
             TranslatedSource = key.TranslatedSource ?? MasqueradeOf(key, flow, bridge),
@@ -140,12 +142,20 @@ internal sealed class FlowResolver(NodeName node, ImmutableArray<Cidr> notMasque
         return WithVerdicts(isDefault && IsLocalPod(flow.Source) ? _verdicts.WithDomain(flow) : flow, key, sum.Counts, from);
     }
 
+    private TrafficService ServiceOf(ConnectionKey key)
+    {
+        var (address, port) = key.OriginalTarget!.Value;
+        var service = _frontends.Find(address, key.Protocol, port);
+        return service.Address is null && _dialled.Find(key) is var (dialled, dialledPort) ? service with { Address = dialled, Port = dialledPort } : service;
+    }
+
     private bool ShouldRecord(ConnectionKey key, ConnectionSum sum, TrafficFlow flow)
     {
         if (key.DropDirection is not null || key.Zone == ServiceLayout.ServiceZone)
             return true;
         if (key is { Zone: 0, OriginalTarget: var (address, port) })
         {
+            _dialled.Add(key, sum.Last);
             if (IsLocalPod(flow.Source))
                 _translatedByHost[(address, key.Protocol, port)] = sum.Last;
             if (flow.Target.Kind != TrafficEndKind.Pod)

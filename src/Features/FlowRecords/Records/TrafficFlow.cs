@@ -89,7 +89,7 @@ public sealed record TrafficFlow(TrafficEnd Source, TrafficEnd Target, byte Prot
 
 /// <summary>The Service that the client connected to.</summary>
 /// <param name="Name"><c>namespace/name</c>; null if the node did not know it.</param>
-/// <param name="Address">Null if the datapath no longer had it: for denied connections and for external clients.</param>
+/// <param name="Address">Null if the datapath no longer had it: for denied connections, and for a client that dials several of them.</param>
 public sealed record TrafficService([property: Redact(Sensitive.Service)] string? Name, IpAddress? Address, ushort Port)
 {
     public override string ToString() => Name ?? $"{Address}";

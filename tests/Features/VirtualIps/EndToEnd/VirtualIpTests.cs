@@ -182,6 +182,25 @@ public sealed class VirtualIpTests(FloatingAddressLab lab) : IClassFixture<Float
     });
 
     [SkippableFact]
+    public Task New_source_ranges_are_tested_by_the_address_that_each_client_dialled() => lab.TestAsync(async () =>
+    {
+        // The usual client also dials the node port.
+        const string Client = "198.51.100.9";
+        await ReadyAsync();
+        lab.Underlay.Namespace.Ip("address", "replace", $"{Client}/32", "dev", "lo");
+        var file = Path.Combine(lab.First.Ovs.Folder, "service.yaml");
+        await File.WriteAllTextAsync(file, """
+            apiVersion: v1
+            kind: Service
+            metadata: {name: shop, namespace: default}
+            spec: {type: LoadBalancer, ports: [{name: http, port: 80}], loadBalancerSourceRanges: [203.0.113.0/24]}
+            """);
+
+        await LabWait.UntilAsync(async () => await LabTraffic.AskAsync(lab.Underlay.Namespace, FloatingAddressLab.Address, 80, Client) is not null
+            && (await FabricTool.RunAsync(lab.First, "what-if", "-f", file)).ExitCode == 4, "the connection would be cut", Long);
+    });
+
+    [SkippableFact]
     public Task Another_node_answers_when_Open_vSwitch_dies() => lab.TestAsync(async () =>
     {
         var broken = await ReadyAsync();
