@@ -40,6 +40,8 @@ public static class CniConfigPrecedence
         var hint = $"remove {first}, or give it a name that comes after {name}";
         if (ReadPlugins(files[first]) is not { Length: > 0 } plugins)
             return $"{first} is not a network configuration and comes before {name}: containerd then uses none, and no pod starts; {hint}";
+        if (plugins.Select(p => MissingDelegateOf(p, fabricPath)).OfType<string>().FirstOrDefault() is { } missing)
+            return $"no pod starts: Multus' {first} names {missing}, which is gone; restart Multus, or {hint}";
         if (plugins.Any(p => CallsFabric(p) || (MetaPlugins.Contains(TypeOf(p)) && MayDelegateToFabric(p, name, files))))
             return null;
         return $"pods don't get Fabric's network: the runtime uses {first}, which comes before {name} and calls {string.Join(", ", plugins.Select(TypeOf))}; {hint}";
@@ -78,6 +80,15 @@ public static class CniConfigPrecedence
             return multus["delegates"] is null;
         var delegateFile = files.Keys.FirstOrDefault(f => f == Path.GetFileName(clusterNetwork) || Path.GetFileNameWithoutExtension(f) == clusterNetwork);
         return delegateFile is null || delegateFile == fabricFile || ReadPlugins(files[delegateFile]).Any(CallsFabric);
+    }
+
+    /// <returns>Null unless Multus' default network is a file of this directory that no longer exists.</returns>
+    private static string? MissingDelegateOf(JsonObject plugin, string fabricPath)
+    {
+        var path = MetaPlugins.Contains(TypeOf(plugin)) ? plugin["clusterNetwork"]?.ToString() ?? "" : "";
+        var (file, isBeside) = (Path.GetFileName(path), Path.GetDirectoryName(path)?.EndsWith("/cni/net.d", StringComparison.Ordinal) == true);
+        var local = Path.Join(Path.GetDirectoryName(fabricPath), file);
+        return isBeside && IsConfiguration(file) && local != fabricPath && !File.Exists(local) ? file : null;
     }
 
     private static string TypeOf(JsonObject plugin) => plugin["type"]?.ToString() ?? "";

@@ -25,6 +25,9 @@ public sealed record CniCall(string Command, string Socket)
     /// <summary>Further members of the network configuration, as the text of a JSON object.</summary>
     public string Extra { get; init; } = "{}";
 
+    /// <summary>The node's network namespace, for a plugin that works there itself.</summary>
+    public string? HostNetns { get; init; }
+
     /// <summary>CNI_PATH: where delegated plugins are.</summary>
     public string Path { get; init; } = "/usr/lib/cni";
 
@@ -66,7 +69,7 @@ public sealed record CniCall(string Command, string Socket)
     /// <summary>Starts the binary and gives it its input, without waiting for the answer.</summary>
     public Process Start(params (string Name, string Value)[] further)
     {
-        var start = new ProcessStartInfo(Program)
+        var start = new ProcessStartInfo(HostNetns is null ? Program : "nsenter", HostNetns is null ? [] : (string[])[$"--net={HostNetns}", Program])
         {
             RedirectStandardInput = true,
             RedirectStandardOutput = true,

@@ -25,6 +25,7 @@ public sealed class CniConfigPrecedenceTests : IDisposable
     [InlineData("05-list.conf", """{"name":"k8s","plugins":[]}""", "containerd then uses none")]
     [InlineData("05-bare.conf", "[1]", "containerd then uses none")]
     [InlineData("00-multus.conf", """{"type":"multus","delegates":[{"type":"calico"}]}""", "calls multus")]
+    [InlineData("00-multus.conf", """{"type":"multus-shim","clusterNetwork":"/host/etc/cni/net.d/05-cilium.conflist"}""", "which is gone; restart Multus")]
     [InlineData("00-multus.conf", """{"type":"multus-shim","clusterNetwork":"/host/etc/cni/net.d/99-other.conf"}""", "calls multus-shim")]
     public void An_earlier_config_that_does_not_call_Fabric_is_reported(string name, string content, string said)
     {

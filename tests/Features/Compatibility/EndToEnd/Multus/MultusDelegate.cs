@@ -107,6 +107,7 @@ public sealed class MultusDelegate(Pod pod, string definition, string config, st
             Args = $"{ArgsOf(call.Args)}{(command == "ADD" ? Deprecated() : "")}",
             Stdin = plugin.ToJsonString(),
             Program = isFabrics ? Shipped.Plugin : Path.Combine(OtherPlugins, type),
+            HostNetns = isFabrics ? null : pod.Node.Namespace.NetnsPath,
         }).RunAsync();
     }
 

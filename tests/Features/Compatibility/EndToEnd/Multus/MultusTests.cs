@@ -1,3 +1,4 @@
+using Fabric.Lab;
 using Fabric.Messages;
 
 namespace Fabric.EndToEnd;
@@ -71,6 +72,43 @@ public sealed class MultusTests(UserBridgeLab lab)
         (await only.CheckAsync()).MustSucceed();
         (await only.DelAsync()).MustSucceed();
         Assert.Null(await LabTraffic.AskAsync(lab.First.Namespace, lab.First.Lab.Address.ToString(), 7090));
+    });
+
+    [SkippableTheory]
+    [InlineData(""" "type": "macvlan", "master": "multus-lan", "mode": "bridge" """)]
+    [InlineData(""" "type": "bridge", "bridge": "multus-br" """)]
+    public Task Another_plugins_interface_works_beside_Fabrics(string plugin) => lab.TestAsync(async () =>
+    {
+        using var one = await lab.First.AddPodAsync();
+        using var other = await lab.First.AddPodAsync();
+        lab.First.Namespace.Ip("link", "add", "multus-lan", "up", "type", "veth", "peer", "name", "multus-switch");
+        lab.First.Namespace.Ip("link", "set", "multus-switch", "up");
+        try
+        {
+            MultusDelegate[] delegates = [Attach(one, 1), Attach(other, 2)];
+            foreach (var second in delegates)
+                (await second.AddAsync()).MustSucceed();
+
+            one.MustPing("172.16.44.2");
+            await LabWait.UntilAsync(() => Task.FromResult(!IsTentative(one) && !IsTentative(other)), "duplicate address detection has ended");
+            one.MustPing("fd00:44::2");
+            one.MustPing(other.Address);
+
+            foreach (var second in delegates)
+                (await second.DelAsync()).MustSucceed();
+            one.MustPing(other.Address);
+        }
+        finally
+        {
+            lab.First.Namespace.Run("sh", "-c", "ip link delete multus-lan; ip link delete multus-br; true");
+        }
+
+        static bool IsTentative(Pod pod) => pod.Namespace.Run("ip", "address", "show", "net1", "tentative").Length > 0;
+
+        MultusDelegate Attach(Pod pod, int host) => new(pod, "lan", $$"""
+            {"cniVersion": "1.0.0", {{plugin}},
+             "ipam": {"type": "static", "addresses": [{"address": "172.16.44.{{host}}/24"}, {"address": "fd00:44::{{host}}/64"}]} }
+            """, "net1");
     });
 
     [SkippableFact]
