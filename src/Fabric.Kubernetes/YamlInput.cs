@@ -10,19 +10,18 @@ public static class YamlInput
 {
     public const int MaxLength = 32 * 1024 * 1024, MaxDepth = 60;
 
-    /// <summary>Counted after expanding aliases.</summary>
-    private const long MaxNodes = 4_000_000;
-
+    /// <param name="budget">Shared by the texts of one input.</param>
     /// <exception cref="FormatException">The text is not YAML, or exceeds a limit. The message has the line.</exception>
-    public static IList<YamlDocument> Load(string text)
+    public static IList<YamlDocument> Load(string text, YamlBudget? budget = null)
     {
         ArgumentNullException.ThrowIfNull(text);
         if (text.Length > MaxLength)
             throw TooLong();
+        (budget ??= new YamlBudget()).AddText(text.Length);
         try
         {
             var stream = new YamlStream();
-            stream.Load(new LimitedParser(new Parser(new StringReader(text))));
+            stream.Load(new LimitedParser(new Parser(new StringReader(text)), budget));
             return stream.Documents;
         }
         catch (YamlException e)
@@ -60,11 +59,10 @@ public static class YamlInput
 
     private static FormatException TooLong() => new($"it is longer than {MaxLength >> 20} MiB: split it");
 
-    private sealed class LimitedParser(IParser parser) : IParser
+    private sealed class LimitedParser(IParser parser, YamlBudget budget) : IParser
     {
-        private readonly Dictionary<AnchorName, (long Nodes, int Height)> _anchors = [];
-        private readonly Stack<(AnchorName Anchor, long NodesBefore, int Deepest)> _open = [];
-        private long _nodes;
+        private readonly Dictionary<AnchorName, (long Nodes, long Length, int Height)> _anchors = [];
+        private readonly Stack<(AnchorName Anchor, long NodesBefore, long LengthBefore, int Deepest)> _open = [];
         private int _deepest;
 
         public ParsingEvent? Current => parser.Current;
@@ -76,28 +74,28 @@ public static class YamlInput
             switch (parser.Current)
             {
                 case NodeEvent { NestingIncrease: > 0 } start:
-                    _open.Push((start.Anchor, _nodes++, _deepest));
+                    _open.Push((start.Anchor, budget.Nodes, budget.ValueLength, _deepest));
                     _deepest = _open.Count;
                     _anchors.Remove(start.Anchor);
+                    budget.AddValues(1, 0);
                     break;
                 case SequenceEnd or MappingEnd:
-                    var (anchor, before, deepest) = _open.Pop();
-                    _anchors[anchor] = (_nodes - before, _deepest - _open.Count);
+                    var (anchor, nodesBefore, lengthBefore, deepest) = _open.Pop();
+                    _anchors[anchor] = (budget.Nodes - nodesBefore, budget.ValueLength - lengthBefore, _deepest - _open.Count);
                     _deepest = Math.Max(_deepest, deepest);
                     break;
                 case Scalar scalar:
-                    _anchors[scalar.Anchor] = (1, 0);
-                    _nodes++;
+                    _anchors[scalar.Anchor] = (1, scalar.Value.Length, 0);
+                    budget.AddValues(1, scalar.Value.Length);
                     break;
                 case AnchorAlias alias:
-                    var (nodes, height) = _anchors.TryGetValue(alias.Value, out var anchorSize) ? anchorSize
+                    var (nodes, length, height) = _anchors.TryGetValue(alias.Value, out var anchorSize) ? anchorSize
                         : throw new YamlException(alias.Start, alias.End, $"the alias {alias.Value} must come after the end of its anchor");
-                    (_nodes, _deepest) = (_nodes + nodes, Math.Max(_deepest, _open.Count + height));
+                    _deepest = Math.Max(_deepest, _open.Count + height);
+                    budget.AddValues(nodes, length);
                     break;
             }
-            return _deepest > MaxDepth ? throw new YamlException(Current!.Start, Current.End, $"it is nested more than {MaxDepth} levels deep")
-                : _nodes > MaxNodes ? throw new YamlException(Current!.Start, Current.End, "it is too large when its aliases are expanded")
-                : true;
+            return _deepest > MaxDepth ? throw new YamlException(Current!.Start, Current.End, $"it is nested more than {MaxDepth} levels deep") : true;
         }
     }
 }

@@ -15,17 +15,16 @@ public static class YamlJson
         var output = new ArrayBufferWriter<byte>();
         using (var writer = new Utf8JsonWriter(output))
             Write(writer, node);
-        using var json = JsonDocument.Parse(output.WrittenMemory);
-        return json.RootElement.Clone();
+        return JsonElement.Parse(output.WrittenSpan);
     }
 
     /// <summary>An error with the node's line.</summary>
     public static FormatException ErrorAt(YamlNode node, string message) =>
         new(string.Create(CultureInfo.InvariantCulture, $"line {node.Start.Line}: {message}"));
 
-    internal static bool IsNull(YamlNode node) => node is YamlScalarNode { Style: ScalarStyle.Plain, Value: null or "" or "~" or "null" or "Null" or "NULL" };
+    internal static bool IsNull(YamlNode node) => node is YamlScalarNode scalar && YamlScalars.ValueOf(scalar) is null;
 
-    /// <summary>A mapping's fields, with those of its merge key. Its own fields take precedence, then those of the first merged mapping.</summary>
+    /// <summary>A mapping's fields, with those of its merge key. As in kubectl, a later key overrides, and so does the first merged mapping.</summary>
     internal static OrderedDictionary<string, YamlNode> Fields(YamlMappingNode mapping)
     {
         var fields = new OrderedDictionary<string, YamlNode>();
@@ -33,20 +32,28 @@ public static class YamlJson
         {
             if (key is not YamlScalarNode { Style: ScalarStyle.Plain, Value: "<<" })
             {
-                fields[(key as YamlScalarNode)?.Value ?? throw ErrorAt(key, "a field's name must be text")] = value;
+                fields[NameOf(key)] = value;
                 continue;
             }
-            foreach (var source in (value as YamlSequenceNode)?.Children ?? [value])
+            foreach (var source in (value as YamlSequenceNode)?.Children.Reverse() ?? [value])
             {
                 foreach (var (name, merged) in Fields(
                     source as YamlMappingNode ?? throw ErrorAt(key, "<< must be followed by a mapping or a list of mappings")))
-                    fields.TryAdd(name, merged);
+                    fields[name] = merged;
             }
         }
         return fields;
     }
 
-    // Each use of an alias is expanded, so a few lines could exhaust memory.
+    private static string NameOf(YamlNode key) => (key is YamlScalarNode scalar ? YamlScalars.ValueOf(scalar) : null) switch
+    {
+        string text => text,
+        bool flag => flag ? "true" : "false",
+        IFormattable number => number.ToString(null, CultureInfo.InvariantCulture),
+        _ => throw ErrorAt(key, "a field's name must be text"),
+    };
+
+    // Escape sequences make JSON longer than the values that the budget has counted.
     private static void Write(Utf8JsonWriter writer, YamlNode node)
     {
         if (writer.BytesCommitted + writer.BytesPending > YamlInput.MaxLength)
@@ -74,23 +81,25 @@ public static class YamlJson
         }
     }
 
-    /// <summary>Writes the value as kubectl would send it: an unquoted scalar may be a number, a boolean or null (YAML 1.1).</summary>
     private static void Write(Utf8JsonWriter writer, YamlScalarNode scalar)
     {
-        var text = scalar.Value ?? "";
-        if (scalar.Style != ScalarStyle.Plain)
-            writer.WriteStringValue(text);
-        else if (IsNull(scalar))
-            writer.WriteNullValue();
-        else if (text.ToLowerInvariant() is "true" or "yes" or "on")
-            writer.WriteBooleanValue(true);
-        else if (text.ToLowerInvariant() is "false" or "no" or "off")
-            writer.WriteBooleanValue(false);
-        else if (long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var integer))
-            writer.WriteNumberValue(integer);
-        else if (double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) && double.IsFinite(number))
-            writer.WriteNumberValue(number);
-        else
-            writer.WriteStringValue(text);
+        switch (YamlScalars.ValueOf(scalar))
+        {
+            case string text:
+                writer.WriteStringValue(text);
+                break;
+            case bool flag:
+                writer.WriteBooleanValue(flag);
+                break;
+            case long integer:
+                writer.WriteNumberValue(integer);
+                break;
+            case double number:
+                writer.WriteNumberValue(number);
+                break;
+            default:
+                writer.WriteNullValue();
+                break;
+        }
     }
 }

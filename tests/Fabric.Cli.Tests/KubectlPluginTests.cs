@@ -175,7 +175,7 @@ public sealed class KubectlPluginTests : IDisposable
     public async Task Policies_to_test_are_read_on_this_machine()
     {
         var file = Path.Combine(_folder.FullName, "policy.yaml");
-        await File.WriteAllTextAsync(file, "apiVersion: networking.k8s.io/v1\nkind: NetworkPolicy\nmetadata: {name: db}\nspec: {}\n---\nkind: Secret\n");
+        await File.WriteAllTextAsync(file, "apiVersion: networking.k8s.io/v1\nkind: NetworkPolicy\nmetadata: {name: db}\nspec: {}\n---\n{apiVersion: v1, kind: Secret}");
 
         var run = await RunAsync("fabric-node-a1 node-a True\n", "what-if", "-f", file, "--delete", "netpol/old", "-o=json");
 

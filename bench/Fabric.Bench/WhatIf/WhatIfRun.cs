@@ -3,6 +3,7 @@ using System.Diagnostics;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using Fabric.FlowRecords;
+using Fabric.CommandLine.Manifests;
 using Fabric.Kubernetes;
 using Fabric.Lab;
 using Fabric.Messages;
@@ -67,9 +68,9 @@ internal sealed class WhatIfRun(WhatIfJob job) : IClusterRecords
 
     private async Task<WhatIfCosts> MeasureAsync(IKubernetesReader api)
     {
-        var proposed = await new Manifests("default", validates: true).AddFilesAsync("-f", [job.NewChart], default);
-        var previous = await new Manifests("default", validates: false).AddFilesAsync("--base", [job.OldChart], default);
-        var change = ManifestComparison.Compare("default", proposed.Build(), previous.Build(), [], []);
+        var proposed = await new ManifestReader("-f").AddAsync([job.NewChart], default);
+        var previous = await new ManifestReader("--base").AddAsync([job.OldChart], default);
+        var change = ManifestComparison.Compare("default", proposed, previous, [], []);
         var body = JsonSerializer.SerializeToUtf8Bytes(change, WhatIfJson.Default.ProposedChange);
         if (body.Length > ProposedChange.MaxBytes)
             throw new InvalidOperationException($"an agent would refuse the change, which has {body.Length:n0} bytes");

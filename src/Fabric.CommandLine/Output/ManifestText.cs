@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Fabric.Kubernetes;
 using Fabric.Messages;
 using YamlDotNet.Core;
 using YamlDotNet.Core.Events;
@@ -34,7 +35,8 @@ public static class ManifestText
     };
 
     /// <summary>YAML reads escape sequences only in double quotes, and other styles would keep a value's line breaks.</summary>
-    private static object? QuoteIfNeeded(string? text) => text?.Any(Printable.NeedsEscape) == true ? new QuotedText(text) : text;
+    private static object? QuoteIfNeeded(string? text) =>
+        text is not null && (text.Any(Printable.NeedsEscape) || YamlScalars.NeedsQuotes(text)) ? new QuotedText(text) : text;
 
     private sealed class QuotedText(string text) : IYamlConvertible
     {

@@ -7,6 +7,7 @@ internal static class CiliumConversion
     /// <remarks>The pod pools precede BGP, which advertises them, and BGP precedes the address pools, whose announcement depends on it.</remarks>
     private static readonly Action<CiliumInput, ConversionOutput>[] s_converters =
     [
+        SourceSchemas.Report,
         MissingFeatures.Report,
         ValuesConverter.Convert,
         PodPoolConverter.Convert,

@@ -29,7 +29,7 @@ public sealed class ReferenceTests
         return $"{page[..begin]}{Begin}\n{generated.Trim()}\n\n{page[end..]}";
     });
 
-    private static void Update(string file, Func<string, string> regenerate)
+    internal static void Update(string file, Func<string, string> regenerate)
     {
         var path = Path.Combine(LabCheckout.Root, file);
         var text = File.ReadAllText(path);

@@ -29,7 +29,7 @@ public sealed class DryRunFormTests : BunitContext, IAsyncLifetime
 
     [Theory]
     [InlineData("a: [", "new.yaml, line 2, column 1: ")]
-    [InlineData("# nothing", "There is no object to evaluate")]
+    [InlineData("# nothing", "there is no object in new.yaml")]
     [InlineData(Service, "The files are valid. A dry run needs agents")]
     public void A_file_that_cannot_be_evaluated_shows_the_CLI_error(string text, string fault)
     {
@@ -47,7 +47,7 @@ public sealed class DryRunFormTests : BunitContext, IAsyncLifetime
         var page = Render<DryRunForm>();
 
         page.FindComponents<InputFile>()[1].UploadFiles(InputFileContent.CreateFromText(Service, "old.yaml"));
-        page.FindComponents<InputFile>()[0].UploadFiles(InputFileContent.CreateFromText("kind: Secret\nmetadata: {name: key}", "new.yaml"));
+        page.FindComponents<InputFile>()[0].UploadFiles(InputFileContent.CreateFromText("{apiVersion: v1, kind: Secret, metadata: {name: key}}", "new.yaml"));
 
         page.WaitForAssertion(() =>
         {

@@ -24,9 +24,9 @@ internal sealed class EgressGateways(CiliumInput input, ConversionOutput output,
 
     private void Read(SourceObject source)
     {
-        var spec = SourceField.SpecOf(source).Only("selectors", "destinationCIDRs", "excludedCIDRs", "egressGateway", "egressGateways");
+        var spec = SourceField.SpecOf(source);
         var gateways = spec["egressGateways"].Items();
-        var gateway = (gateways.Count > 0 ? gateways[0] : spec["egressGateway"]).Only("nodeSelector", "egressIP", "interface");
+        var gateway = (gateways.Count > 0 ? gateways[0] : spec["egressGateway"]);
         var address = ReadAddress(gateway["egressIP"]);
         CheckDestinations(spec, address);
         var nodes = gateway["nodeSelector"].Selector() ?? Selectors.All;
@@ -60,7 +60,7 @@ internal sealed class EgressGateways(CiliumInput input, ConversionOutput output,
 
     private static PodScope ReadScope(SourceField rule)
     {
-        if (rule.Only("namespaceSelector", "podSelector", "nodeSelector")["nodeSelector"].Selector() is { IsEmpty: false })
+        if (rule["nodeSelector"].Selector() is { IsEmpty: false })
             throw rule["nodeSelector"].Refuse("An EgressAddress can't select pods by their node.", "Select them by their labels.");
         return rule["podSelector"].IsSet || rule["namespaceSelector"].IsSet ? PodScope.Read(rule) : throw rule.Invalid("a podSelector or a namespaceSelector");
     }

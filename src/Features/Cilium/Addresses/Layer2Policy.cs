@@ -14,7 +14,7 @@ internal sealed partial record Layer2Policy(SourceObject Source, ObjectSelector 
         {
             output.Attempt(source, () =>
             {
-                var spec = SourceField.SpecOf(source).Only("serviceSelector", "nodeSelector", "interfaces", "loadBalancerIPs", "externalIPs");
+                var spec = SourceField.SpecOf(source);
                 var services = spec["serviceSelector"].Selector() ?? Selectors.All;
                 if (spec["externalIPs"].IsTrue())
                     NoteExternalIps(source, input, output);

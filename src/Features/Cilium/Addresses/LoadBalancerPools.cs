@@ -37,7 +37,7 @@ internal sealed class LoadBalancerPools(CiliumInput input, ConversionOutput outp
 
     private void Convert(SourceObject source)
     {
-        var spec = SourceField.SpecOf(source).Only("blocks", "cidrs", "allowFirstLastIPs", "serviceSelector", "disabled");
+        var spec = SourceField.SpecOf(source);
         var blocks = spec["blocks"].Items().Concat(spec["cidrs"].Items()).Select(block => ReadBlock(source, block, HasFirstAndLast(spec))).ToList();
         if (blocks.Count is 0 or > MaxBlocks)
             throw spec["blocks"].Refuse($"An AddressPool has 1 to {MaxBlocks} blocks.", blocks.Count == 0 ? null : "Split the pool.");
@@ -77,7 +77,7 @@ internal sealed class LoadBalancerPools(CiliumInput input, ConversionOutput outp
     /// <summary>Fabric skips a CIDR's first address, and in IPv4 its last. Wherever Cilium differs, the block is written as a range.</summary>
     private (string Text, AddressRange? Range) ReadBlock(SourceObject source, SourceField block, bool hasFirstAndLast)
     {
-        if (block.Only("cidr", "start", "stop")["cidr"].Text() is { } text)
+        if (block["cidr"].Text() is { } text)
         {
             if (FluxVariables.AreIn(text))
             {

@@ -32,7 +32,7 @@ internal static class PodPoolConverter
 
     private static void Convert(SourceObject source, CiliumInput input, ConversionOutput output)
     {
-        var spec = SourceField.SpecOf(source).Only("ipv4", "ipv6", "podSelector", "namespaceSelector", "allowFirstIP", "allowLastIP");
+        var spec = SourceField.SpecOf(source);
         var families = new[] { spec["ipv4"], spec["ipv6"] }.Where(family => family.IsSet).Select(ReadFamily).ToList();
         if (families.Count == 0)
             throw spec.Invalid("an object with ipv4 or ipv6");
@@ -63,7 +63,7 @@ internal static class PodPoolConverter
     {
         const int MaxPrefixLength = 126;
         var isV6 = family.Path.EndsWith('6');
-        if (family.Only("cidrs", "maskSize", "pool")["pool"].Items().Count > 0)
+        if (family["pool"].Items().Count > 0)
             throw family["pool"].Refuse("A PodIPPool has no reserved ranges.", "List only CIDRs that are free.");
         var cidrs = family["cidrs"].Items().Select(item => FluxVariables.AreIn(item.Text()) ? item.RequiredText()
             : item.Cidr() is var cidr && cidr.IsV6 == isV6 ? $"{cidr}" : throw item.Invalid("a CIDR of this family")).ToList();

@@ -7,10 +7,9 @@ internal sealed class BgpClusterConfigs(CiliumInput input, ConversionOutput outp
 {
     public void Read(SourceObject source, Action<BgpSession> add)
     {
-        var spec = SourceField.SpecOf(source).Only("nodeSelector", "bgpInstances");
+        var spec = SourceField.SpecOf(source);
         var nodes = spec["nodeSelector"].Selector();
-        var instances = spec["bgpInstances"].Items().Select(instance => instance.Only("name", "localASN", "localPort", "peers")).ToList();
-        foreach (var instance in instances)
+        foreach (var instance in spec["bgpInstances"].Items())
         {
             if (instance["localPort"].IsSet)
                 output.Note(NoteKind.Narrowed, source, instance["localPort"].Path, "Fabric's nodes open the sessions, and don't listen.",
@@ -23,22 +22,21 @@ internal sealed class BgpClusterConfigs(CiliumInput input, ConversionOutput outp
 
     private BgpSession ReadPeer(BgpSession session)
     {
-        var reference = session.Peer.Only("name", "peerAddress", "peerASN", "autoDiscovery", "peerConfigRef")["peerConfigRef"];
+        var reference = session.Peer["peerConfigRef"];
         if (reference["name"].Text() is not { } name)
             return session;
         var config = input.Find(SourceKinds.BgpPeer, null, name) ?? throw reference.Refuse($"The {SourceKinds.BgpPeer} {name} is not in the input.", "Add it.");
         // Errors are noted on the cluster config, so the paths name the object that has the field.
-        var spec = new SourceField(config.Json.At("spec"), $"({config}) spec")
-            .Only("transport", "timers", "authSecretRef", "gracefulRestart", "ebgpMultihop", "families");
-        var transport = spec["transport"].Only("peerPort", "localPort", "sourceInterface");
+        var spec = new SourceField(config.Json.At("spec"), $"({config}) spec");
+        var transport = spec["transport"];
         if (transport["sourceInterface"].IsSet)
             output.Note(NoteKind.ChangedMeaning, config, "spec.transport.sourceInterface", BgpConverter.SourceAddressReason, BgpConverter.SourceAddressRemedy);
         return session with
         {
             Port = transport["peerPort"], Multihop = spec["ebgpMultihop"], GracefulRestart = spec["gracefulRestart"], Secret = spec["authSecretRef"].Text(),
-            Timers = spec["timers"].Only("connectRetryTimeSeconds", "holdTimeSeconds", "keepAliveTimeSeconds"),
+            Timers = spec["timers"],
             Families = [.. spec["families"].Items()
-                .Select(family => (BgpSession.ReadFamily(family), RoutesOf(config, family.Only("afi", "safi", "advertisements"))))],
+                .Select(family => (BgpSession.ReadFamily(family), RoutesOf(config, family)))],
         };
     }
 
@@ -55,7 +53,7 @@ internal sealed class BgpClusterConfigs(CiliumInput input, ConversionOutput outp
         {
             output.Attempt(source, () =>
             {
-                foreach (var entry in SourceField.SpecOf(source).Only("advertisements")["advertisements"].Items())
+                foreach (var entry in SourceField.SpecOf(source)["advertisements"].Items())
                     output.Attempt(source, () => routes.AddRange(ReadAdvertisement(source, entry)), "advertisement");
             });
         }
@@ -64,8 +62,8 @@ internal sealed class BgpClusterConfigs(CiliumInput input, ConversionOutput outp
 
     private List<BgpRoutes> ReadAdvertisement(SourceObject source, SourceField entry)
     {
-        var type = entry.Only("advertisementType", "service", "interface", "selector", "attributes")["advertisementType"];
-        var service = entry["service"].Only("addresses", "aggregationLengthIPv4", "aggregationLengthIPv6");
+        var type = entry["advertisementType"];
+        var service = entry["service"];
         if (service["aggregationLengthIPv4"].Text() is not (null or "32") || service["aggregationLengthIPv6"].Text() is not (null or "128"))
             output.Note(NoteKind.Narrowed, source, service.Path, "Fabric advertises single addresses.",
                 "Let the router accept host routes, and aggregate them there.");
@@ -78,6 +76,6 @@ internal sealed class BgpClusterConfigs(CiliumInput input, ConversionOutput outp
             _ => throw type.Refuse("Fabric advertises only the addresses of pods, Services and egress IPs.",
                 "Advertise others with a routing daemon on the node."),
         };
-        return [.. routes.Select(route => route.With(entry["attributes"].Only("communities", "localPreference")))];
+        return [.. routes.Select(route => route.With(entry["attributes"]))];
     }
 }

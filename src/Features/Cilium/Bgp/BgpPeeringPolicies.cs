@@ -5,11 +5,9 @@ internal sealed class BgpPeeringPolicies(CiliumInput input, ConversionOutput out
 {
     public void Read(SourceObject source, Action<BgpSession> add)
     {
-        var spec = SourceField.SpecOf(source).Only("nodeSelector", "virtualRouters");
+        var spec = SourceField.SpecOf(source);
         var nodes = spec["nodeSelector"].Selector();
-        var routers = spec["virtualRouters"].Items()
-            .Select(router => router.Only("localASN", "exportPodCIDR", "podIPPoolSelector", "serviceSelector", "serviceAdvertisements", "neighbors"))
-            .Select(router => (Field: router, Routes: RoutesOf(source, router))).ToList();
+        var routers = spec["virtualRouters"].Items().Select(router => (Field: router, Routes: RoutesOf(source, router))).ToList();
         foreach (var (router, routes) in routers)
         {
             foreach (var neighbor in router["neighbors"].Items())
@@ -26,8 +24,7 @@ internal sealed class BgpPeeringPolicies(CiliumInput input, ConversionOutput out
 
     private BgpSession ReadNeighbor(BgpSession session, List<BgpRoutes> exported)
     {
-        var neighbor = session.Peer.Only("peerAddress", "peerPort", "peerASN", "authSecretRef", "eBGPMultihopTTL", "connectRetryTimeSeconds", "holdTimeSeconds",
-            "keepAliveTimeSeconds", "gracefulRestart", "families", "advertisedPathAttributes");
+        var neighbor = session.Peer;
         // A route gets the attributes of all BGPAdvertisements that select it, so attributes become additional ones for a part of the routes.
         IReadOnlyList<BgpRoutes> routes = [.. exported, .. neighbor["advertisedPathAttributes"].Items().SelectMany(entry => WithAttributes(entry, exported))];
         var families = neighbor["families"].Items().Select(BgpSession.ReadFamily).ToList();
@@ -41,7 +38,7 @@ internal sealed class BgpPeeringPolicies(CiliumInput input, ConversionOutput out
 
     private IEnumerable<BgpRoutes> WithAttributes(SourceField entry, List<BgpRoutes> exported)
     {
-        var selector = entry.Only("selectorType", "selector", "communities", "localPreference")["selector"].Selector() ?? Selectors.All;
+        var selector = entry["selector"].Selector() ?? Selectors.All;
         var type = entry["selectorType"].RequiredText();
         var pools = (type == SourceKinds.PodPool ? PodPoolConverter.PoolsIn(input) : input[type]).Where(pool => selector.Matches(pool.Labels))
             .Select(pool => pool.Name).ToList();

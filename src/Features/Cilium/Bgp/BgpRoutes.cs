@@ -54,7 +54,7 @@ internal sealed record BgpRoutes(SourceObject Source, IReadOnlyList<string> Kind
     /// <param name="attributes">It has the fields communities and localPreference.</param>
     public BgpRoutes With(SourceField attributes)
     {
-        var communities = attributes["communities"].Only("standard", "wellKnown", "large");
+        var communities = attributes["communities"];
         var all = communities.Fields().SelectMany(kind => kind.Field.Items()).Select(item => item.RequiredText())
             .Select(text => uint.TryParse(text, out var number) ? $"{number >> 16}:{number & 0xFFFF}" : s_numbers.GetValueOrDefault(text, text));
         return this with { Communities = [.. all.Distinct()], LocalPreference = attributes["localPreference"].Number(0, uint.MaxValue) };

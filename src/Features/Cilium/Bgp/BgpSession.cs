@@ -47,7 +47,7 @@ internal sealed record BgpSession(SourceObject Source, string Name, ObjectSelect
     public JsonObject ToSpec(IReadOnlyList<string> families)
     {
         CheckAddress();
-        var restartSeconds = GracefulRestart.Only("enabled", "restartTimeSeconds")["restartTimeSeconds"].CopyNumber(1, 4095, DefaultRestartSeconds);
+        var restartSeconds = GracefulRestart["restartTimeSeconds"].CopyNumber(1, 4095, DefaultRestartSeconds);
         return new JsonObject
         {
             ["nodeSelector"] = Nodes.ToJson(), ["address"] = Address, ["port"] = Port.CopyNumber(1, ushort.MaxValue, DefaultPort),

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Fabric.CommandLine;
 using Fabric.CommandLine.Commands;
+using Fabric.CommandLine.Manifests;
 using Fabric.CommandLine.Output;
 
 namespace Fabric.Cilium;
@@ -10,7 +11,7 @@ internal sealed class CiliumCommand(CommonOptions common, Kubectl kubectl)
 {
     private readonly Option<string[]> _files = new("--filename", "-f")
     {
-        Description = "A file or folder with Cilium's objects or Helm values; - is standard input. Default: the cluster, read with kubectl", HelpName = "PATH",
+        Description = "A file or folder with rendered objects or Helm values; - is standard input. Default: the cluster, read with kubectl", HelpName = "PATH",
     };
 
     private readonly Option<string[]> _variables = new("--var") { Description = "The value of a Flux variable in the files", HelpName = "NAME=VALUE" };
@@ -84,7 +85,7 @@ internal sealed class CiliumCommand(CommonOptions common, Kubectl kubectl)
         }
         var files = parsed.GetValue(_files) ?? [];
         var input = files.Length == 0 ? await new ClusterReader(kubectl).ReadAsync(cancellationToken)
-            : await new FileReader(variables, output).ReadAsync(files, cancellationToken);
+            : new FileReader(await new ManifestReader("-f").AddAsync(files, cancellationToken), variables, output).Read();
         if (input.Config.Source is not null || output.Notes.Count > 0 || input.All.Any(o => SourceKinds.IsCiliums(o.Kind))
             || !input.IsCluster && input[SourceKinds.NetworkPolicy].Count > 0)
             return input;

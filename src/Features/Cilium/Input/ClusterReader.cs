@@ -15,7 +15,7 @@ internal sealed class ClusterReader(Kubectl kubectl)
     private static readonly string[] s_builtIn = ["networkpolicies.networking.k8s.io", "ingresses.networking.k8s.io", "services", "namespaces", "nodes"];
 
     private static readonly string[] s_optionalApis = [$"{SourceKinds.CiliumGroup}/v2", $"{SourceKinds.CiliumGroup}/v2alpha1",
-        $"{SourceKinds.GatewayGroup}/v1"];
+        $"{SourceKinds.GatewayGroup}/v1", $"{SourceKinds.MultusGroup}/v1"];
 
     /// <exception cref="CommandException">kubectl has failed, for example because the user may not list one of the kinds.</exception>
     public async Task<CiliumInput> ReadAsync(CancellationToken cancellationToken)

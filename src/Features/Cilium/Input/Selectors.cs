@@ -18,7 +18,7 @@ internal static class Selectors
     /// <returns>Null if the field is missing.</returns>
     public static ObjectSelector? Selector(this SourceField field)
     {
-        if (!field.Only("matchLabels", "matchExpressions").IsSet)
+        if (!field.IsSet)
             return null;
         var labels = field["matchLabels"].Fields().Select(label => new ObjectSelectorExpression(label.Name, "In", [LabelValue(label.Field)]));
         var requirements = labels.Concat(field["matchExpressions"].Items().Select(ReadExpression));
@@ -81,7 +81,7 @@ internal static class Selectors
 
     private static ObjectSelectorExpression ReadExpression(SourceField field)
     {
-        var name = field.Only("key", "operator", "values")["operator"].RequiredText();
+        var name = field["operator"].RequiredText();
         ImmutableArray<string> values = [.. field["values"].Items().Select(LabelValue)];
         return (name, values.IsEmpty) is ("In" or "NotIn", false) or ("Exists" or "DoesNotExist", true)
             ? new ObjectSelectorExpression(field["key"].RequiredText(), name, values)

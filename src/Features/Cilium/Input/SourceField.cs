@@ -16,17 +16,6 @@ internal readonly record struct SourceField(JsonElement? Json, string Path)
 
     public static SourceField SpecOf(SourceObject source) => new(source.Json.At("spec"), "spec");
 
-    /// <summary>Refuses other fields. A later release of Cilium may add one that restricts the object.</summary>
-    public SourceField Only(params string[] names)
-    {
-        foreach (var (name, field) in Fields())
-        {
-            if (field.IsSet && !names.Contains(name))
-                throw field.Refuse("This field is unknown, so its effect can't be converted.", "Correct or remove the field, or convert the object by hand.");
-        }
-        return this;
-    }
-
     public IEnumerable<(string Name, SourceField Field)> Fields()
     {
         var self = this;

@@ -21,13 +21,15 @@ internal static class SourceKinds
 
     public const string CiliumGroup = "cilium.io", GatewayGroup = "gateway.networking.k8s.io";
 
+    public const string NetworkAttachment = "NetworkAttachmentDefinition", MultusGroup = "k8s.cni.cncf.io";
+
     /// <summary>Cilium's own state.</summary>
     private static readonly string[] s_state = ["CiliumEndpoint", "CiliumEndpointSlice", "CiliumIdentity", "CiliumNode"];
 
     private static readonly string[] s_namespaced =
     [
         Policy, NetworkPolicy, Service, EndpointSlice, Ingress, Gateway, "CiliumEnvoyConfig", "CiliumLocalRedirectPolicy", "CiliumNodeConfig",
-        "CiliumGatewayClassConfig",
+        "CiliumGatewayClassConfig", NetworkAttachment,
     ];
 
     /// <summary>Cilium's kinds that have a converter. Its others are only reported.</summary>
@@ -41,11 +43,11 @@ internal static class SourceKinds
 
     public static bool IsNamespaced(string kind) => s_namespaced.Contains(kind);
 
-    /// <remarks>Other projects have kinds of the same names, such as Calico's NetworkPolicy. An object without apiVersion has the group "".</remarks>
+    /// <remarks>Other projects have kinds of the same names, such as Calico's NetworkPolicy.</remarks>
     public static bool IsRead(string group, string kind) => (group, kind) switch
     {
-        ("", Service or Namespace or Node) or ("networking.k8s.io" or "", NetworkPolicy or Ingress) or ("discovery.k8s.io" or "", EndpointSlice) => true,
-        (GatewayGroup, Gateway or GatewayClass) => true,
-        _ => group is CiliumGroup or "" && IsCiliums(kind) && !s_state.Contains(kind),
+        ("", Service or Namespace or Node) or ("networking.k8s.io", NetworkPolicy or Ingress) or ("discovery.k8s.io", EndpointSlice) => true,
+        (GatewayGroup, Gateway or GatewayClass) or (MultusGroup, NetworkAttachment) => true,
+        _ => group == CiliumGroup && IsCiliums(kind) && !s_state.Contains(kind),
     };
 }

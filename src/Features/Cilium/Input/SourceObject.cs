@@ -4,8 +4,8 @@ using Fabric.Kubernetes;
 
 namespace Fabric.Cilium;
 
-/// <summary>An object that was read from the cluster or from a file. Its shape has not been checked.</summary>
-/// <param name="Namespace">Null if the kind is cluster-scoped, or if neither the file nor a kustomization names one.</param>
+/// <summary>An object that was read from the cluster or from a file.</summary>
+/// <param name="Namespace">Null if the kind is cluster-scoped, or if the file names none.</param>
 /// <param name="File">Null for an object of the cluster.</param>
 internal sealed record SourceObject(string Kind, string? Namespace, string Name, JsonElement Json, string? File = null)
 {

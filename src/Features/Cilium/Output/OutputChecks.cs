@@ -14,7 +14,7 @@ internal static class OutputChecks
                 output.Note(NoteKind.Action, converted.Source, names, Reason, Remedy);
             if (converted.Namespace is null && converted.Source.Kind == SourceKinds.Policy)
             {
-                output.Note(NoteKind.Action, converted.Source, null, "Neither its file nor a kustomization in the input names its namespace.",
+                output.Note(NoteKind.Action, converted.Source, null, "Its file names no namespace.",
                     "Apply the result in the original's namespace.");
             }
         }

@@ -9,8 +9,6 @@ namespace Fabric.Cilium;
 /// <summary>Converts CiliumNetworkPolicies and CiliumClusterwideNetworkPolicies: to a NetworkPolicy where that suffices, else to Fabric's own kinds.</summary>
 internal sealed class PolicyConversion(SourceObject policy, CiliumInput input, ConversionOutput output)
 {
-    private static readonly string[] s_ruleFields = ["toPorts", "icmps", "authentication"];
-
     private bool IsClusterwide => policy.Kind == SourceKinds.ClusterwidePolicy;
 
     public static void Convert(CiliumInput input, ConversionOutput output)
@@ -36,9 +34,12 @@ internal sealed class PolicyConversion(SourceObject policy, CiliumInput input, C
     private static JsonObject? ConvertRule(RuleContext context)
     {
         var (rule, direction) = (context.Rule, context.Direction);
-        var unknown = rule.FieldsAt().Select(field => field.Name).Except([.. s_ruleFields, .. direction.PeerLists, direction.Requires]).FirstOrDefault();
+        var unknown = context.Input.MistakesOf(context.Policy).FirstOrDefault(field => field.Path.StartsWith($"{context.Path}.", StringComparison.Ordinal));
         if (unknown is not null)
-            context.Unsupported(unknown, "This field is not known, and might restrict the rule.", "Correct its name, or write the rule by hand.");
+        {
+            context.Unsupported(unknown.Path[(context.Path.Length + 1)..], "This field is not known, and might restrict the rule.",
+                $"{SourceSchemas.AsSentence(unknown.Remedy)} If it is right, write the rule by hand.");
+        }
         var needsAuthentication = rule.TextAt("authentication", "mode") is not (null or "disabled");
         if (needsAuthentication)
             context.Unsupported("authentication", "Fabric has no mutual authentication.", "If labels suffice to identify the peers, add the rule without it.");

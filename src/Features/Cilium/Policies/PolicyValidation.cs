@@ -7,45 +7,22 @@ namespace Fabric.Cilium;
 /// <summary>Finds the mistakes for which the API server refuses a policy, or Cilium's agent ignores all of it (pkg/policy/api, Sanitize).</summary>
 internal static class PolicyValidation
 {
-    private static readonly string[] s_objects =
-        ["endpointSelector", "nodeSelector", "enableDefaultDeny", "matchLabels", "cidrGroupSelector", "k8sService", "k8sServiceSelector", "selector", "rules"];
-
-    private static readonly string[] s_listsOfObjects =
-    [
-        "ingress", "egress", "ingressDeny", "egressDeny", "fromEndpoints", "toEndpoints", "fromNodes", "toNodes", "fromRequires", "toRequires", "fromCIDRSet",
-        "toCIDRSet", "toServices", "toFQDNs", "toPorts", "ports", "icmps", "fields", "matchExpressions",
-    ];
-
-    private static readonly string[] s_listsOfTexts = ["fromEntities", "toEntities", "fromCIDR", "toCIDR", "except", "values"];
-
     /// <returns>The first mistake; null if there is none.</returns>
     public static (string Field, string Problem)? Check(JsonElement spec, string path, CiliumConfig config)
     {
-        if (CheckShape(spec, path).Concat(CheckRules(spec, path, config)).Take(1).ToArray() is [var first])
+        if (CheckOperators(spec, path).Concat(CheckRules(spec, path, config)).Take(1).ToArray() is [var first])
             return first;
         if (!Direction.Both.Any(direction => spec.ItemsAt(direction.Rules).Count + spec.ItemsAt(direction.DenyRules).Count > 0))
             return (path, "it has no rule");
         return spec.At("endpointSelector") is null == spec.At("nodeSelector") is null ? (path, "it must have either endpointSelector or nodeSelector") : null;
     }
 
-    private static IEnumerable<(string, string)> CheckShape(JsonElement json, string path)
+    private static IEnumerable<(string, string)> CheckOperators(JsonElement json, string path)
     {
         if (!Requirement.Read(json).All(requirement => requirement.IsValid))
-            yield return (path, "an operator is unknown, or does not fit its values");
-        foreach (var (name, value) in json.FieldsAt().Select(field => (field.Name, field.Value)).Where(field => field.Value.ValueKind != JsonValueKind.Null))
-        {
-            var (field, items) = ($"{path}.{name}", json.ItemsAt(name));
-            var itemKind = s_listsOfObjects.Contains(name) ? JsonValueKind.Object : s_listsOfTexts.Contains(name) ? JsonValueKind.String : default;
-            if (s_objects.Contains(name) && value.ValueKind != JsonValueKind.Object)
-                yield return (field, "it must be an object");
-            if (itemKind != default && (value.ValueKind != JsonValueKind.Array || items.Any(item => item.ValueKind != itemKind)))
-                yield return (field, $"it must be a list of {(itemKind == JsonValueKind.Object ? "objects" : "strings")}");
-            // These have keys of the user's choice, or flags with the names of lists.
-            if (name is "matchLabels" or "rules" or "enableDefaultDeny")
-                continue;
-            foreach (var mistake in CheckShape(value, field).Concat(items.SelectMany((item, index) => CheckShape(item, $"{field}[{index}]"))))
-                yield return mistake;
-        }
+            return [(path, "an operator is unknown, or does not fit its values")];
+        return json.FieldsAt().Where(field => field.Name != "matchLabels").SelectMany(field => CheckOperators(field.Value, $"{path}.{field.Name}")
+            .Concat(field.Value.ItemsAt().SelectMany((item, index) => CheckOperators(item, $"{path}.{field.Name}[{index}]"))));
     }
 
     private static IEnumerable<(string, string)> CheckRules(JsonElement spec, string path, CiliumConfig config) =>

@@ -48,7 +48,7 @@ internal static class HelmValues
         ("cni.chainingMode", "cni-chaining-mode"), ("policyEnforcementMode", "enable-policy"), ("policyAuditMode", "policy-audit-mode"),
         ("policyCIDRMatchMode", "policy-cidr-match-mode"), ("k8sNetworkPolicy.enabled", "enable-k8s-networkpolicy"), ("labels", "labels"),
         ("nodeSelectorLabels", "enable-node-selector-labels"), ("enableNonDefaultDenyPolicies", "enable-non-default-deny-policies"),
-        ("sctp.enabled", "enable-sctp"),
+        ("sctp.enabled", "enable-sctp"), ("bandwidthManager.bbr", "enable-bbr"), ("cni.exclusive", "cni-exclusive"),
     ];
 
     public static bool LookLikeCiliums(JsonElement values) => values.At("kind") is null && s_distinctive.Any(name => values.At(name) is not null);

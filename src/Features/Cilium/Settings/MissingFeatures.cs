@@ -42,7 +42,8 @@ internal static class MissingFeatures
         ("enable-node-ipam", ["true"], s_nodeIpam),
         ("enable-host-firewall", ["true"],
             new("The host firewall. Fabric's policies don't protect the nodes.", "Use the firewall of the nodes' operating system.")),
-        ("enable-bandwidth-manager", ["true"], new("The bandwidth manager. Pods' bandwidth annotations have no effect, and Fabric does not switch on BBR.")),
+        ("enable-bandwidth-manager", ["true"], new("Pods' bandwidth annotations keep working. Open vSwitch enforces them.", Kind: NoteKind.Information)),
+        ("enable-bbr", ["true"], new("BBR for pods. Fabric does not switch it on.", "Set net.ipv4.tcp_congestion_control on the nodes.")),
         ("mesh-auth-mutual-enabled", ["true"], new("Mutual authentication with SPIRE.", "Use a service mesh.")),
         ("enable-ztunnel", ["true"], new("Encryption with ztunnel.", "Set options.encryption to wireguard.")),
         ("enable-l2-pod-announcements", ["true"], new("ARP announcements of pod addresses.", "Advertise the pod CIDRs by BGP.")),
@@ -78,7 +79,16 @@ internal static class MissingFeatures
             NoteKind.LeftOut),
     };
 
-    private static readonly Feature s_unknown = new("Fabric has no counterpart of this kind.", Kind: NoteKind.LeftOut);
+    private static readonly Feature s_multus = new("Multus and its networks, such as macvlan and bridge, keep working. Its configuration still calls Cilium.",
+        "During the move, point its default network at Fabric, as the guide for moving from Cilium describes.", NoteKind.Action);
+
+    private static readonly Feature s_otherPlugins = s_multus with
+    {
+        Reason = "Cilium shares the CNI directory with other plugins. If Multus is one, it keeps working, but its configuration still calls Cilium.",
+        Kind = NoteKind.Information,
+    };
+
+    private static readonly Feature s_unknown = new("Fabric has no counterpart of this kind.", "If the kind is misspelt, correct it.", NoteKind.LeftOut);
 
     public static void Report(CiliumInput input, ConversionOutput output)
     {
@@ -105,6 +115,10 @@ internal static class MissingFeatures
         }
         foreach (var ingress in input[SourceKinds.Ingress].Where(ingress => ingress.Spec.TextAt("ingressClassName") == "cilium"))
             Note(s_ingress, ingress, null);
+        foreach (var attachment in input[SourceKinds.NetworkAttachment])
+            Note(s_multus, attachment, null);
+        if (input[SourceKinds.NetworkAttachment].Count == 0 && !input.IsCluster && input.Config["cni-exclusive"] == "false")
+            Note(s_otherPlugins, input.Config.Source, "cni-exclusive");
         var gateways = GatewaysOfCilium(input);
         gateways.ForEach(gateway => Note(s_gateway, gateway, null));
         // A cluster shows whether the feature is used, but a chart may create Gateways that the files don't have.

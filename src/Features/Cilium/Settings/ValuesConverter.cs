@@ -6,6 +6,8 @@ namespace Fabric.Cilium;
 /// <summary>Converts Cilium's configuration to values for Fabric's chart. A value that equals the chart's default is not written.</summary>
 internal sealed class ValuesConverter(CiliumInput input, ConversionOutput output, SourceObject source)
 {
+    private static readonly (string Key, string[] Values)[] s_choices = [("routing-mode", ["tunnel", "native"]), ("tunnel-protocol", ["vxlan", "geneve"])];
+
     private const int DefaultApiPort = 6443;
 
     private readonly CiliumConfig _config = input.Config;
@@ -159,6 +161,11 @@ internal sealed class ValuesConverter(CiliumInput input, ConversionOutput output
         {
             if (FluxVariables.AreIn(_config[key]))
                 Note(NoteKind.LeftOut, key, $"Its value is needed, but {_config[key]} is not known.", FluxVariables.Remedy);
+        }
+        foreach (var (key, values) in s_choices.Where(choice => _config[choice.Key] is { } value && !choice.Values.Contains(value)))
+        {
+            if (!FluxVariables.AreIn(_config[key]))
+                Note(NoteKind.LeftOut, key, $"Its value must be {string.Join(" or ", values)}.", "Correct it.");
         }
     }
 

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Fabric.CommandLine;
 using Fabric.CommandLine.Commands;
+using Fabric.CommandLine.Manifests;
 using Fabric.Kubernetes;
 
 namespace Fabric.WhatIf;
@@ -10,8 +11,23 @@ internal static class ManifestComparison
 {
     /// <param name="previous">Null if the previous version is not known.</param>
     /// <param name="deleted">As <c>KIND/NAME</c> or <c>KIND/NAMESPACE/NAME</c>.</param>
-    /// <exception cref="CommandException">An object to delete is not written correctly.</exception>
-    public static ProposedChange Compare(
+    /// <exception cref="CommandException">A file is invalid or empty, or an object to delete is not written correctly.</exception>
+    public static ProposedChange Compare(string ns, ManifestReader proposed, ManifestReader? previous, IEnumerable<string> deleted, IEnumerable<string> drained,
+        Validation validation = Validation.Strict)
+    {
+        var (objects, old) = (proposed.ReadObjects(ns, validation), previous?.ReadObjects(ns, Validation.None));
+        // A renderer that fails in a pipe leaves no objects, which must pass neither as a harmless change nor as a known base.
+        if (previous?.EmptyNames is [var emptyBase, ..])
+        {
+            throw new CommandException(ExitCode.Usage,
+                $"there is no object in {emptyBase}: check the command that renders the previous manifests. For a first installation, leave them out");
+        }
+        if (previous is null && proposed.EmptyNames is [var empty, ..])
+            throw new CommandException(ExitCode.Usage, $"there is no object in {empty}: check the command that renders the manifests");
+        return Compare(ns, objects, old, deleted, drained);
+    }
+
+    private static ProposedChange Compare(
         string ns, ImmutableArray<ManifestObject> proposed, ImmutableArray<ManifestObject>? previous, IEnumerable<string> deleted, IEnumerable<string> drained)
     {
         var (objects, others) = (new List<ProposedObject>(), new List<OtherObject>());
@@ -24,7 +40,7 @@ internal static class ManifestComparison
             if (manifest.Kind is { } kind)
                 objects.Add(Applied(kind, manifest, old));
             else if (!isEqual)
-                others.Add(new(manifest.Id, manifest.File, previous is null ? ObjectAction.Applied : old is null ? ObjectAction.Added : ObjectAction.Changed));
+                others.Add(Other(manifest, previous is null ? ObjectAction.Applied : old is null ? ObjectAction.Added : ObjectAction.Changed));
         }
         // A release applies its unchanged objects too, but equal versions cause no release.
         if (!hasDifference && remaining.Count == 0)
@@ -34,11 +50,14 @@ internal static class ManifestComparison
             if (gone.Kind is { } kind)
                 objects.Add(new ProposedObject(gone.Id, gone.File, Base: ObjectPruner.Prune(kind, gone.Json)));
             else
-                others.Add(new OtherObject(gone.Id, gone.File, ObjectAction.Deleted));
+                others.Add(Other(gone, ObjectAction.Deleted));
         }
         objects.AddRange(deleted.Select(text => new ProposedObject(ParseId(text, ns), "--delete", MustExist: true)));
         var nodes = drained.Select(CommonOptions.WithoutNodeKind).Distinct();
         return new ProposedChange(ns, [.. objects], [.. nodes], [.. others], HasBase: previous is not null);
+
+        OtherObject Other(ManifestObject manifest, string action) =>
+            new(manifest.Id, manifest.File, action, AffectsNetwork: !HarmlessKinds.Contains(manifest, ns, action == ObjectAction.Deleted));
     }
 
     private static (bool IsEvaluated, ObjectId Id) KeyOf(ManifestObject manifest) => (manifest.Kind is not null, manifest.Id);

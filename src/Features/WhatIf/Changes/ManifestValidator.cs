@@ -1,13 +1,33 @@
 using System.Text.Json;
+using Fabric.CommandLine.Manifests;
 using Fabric.Kubernetes;
 using Fabric.Kubernetes.Pods;
 using Fabric.Policy;
 
 namespace Fabric.WhatIf;
 
-/// <summary>Finds the mistakes for which the API server would refuse a manifest, in the fields that are evaluated.</summary>
+/// <summary>Finds the mistakes for which the API server would refuse a manifest: by its schema, and by the rules for the fields that are evaluated.</summary>
 public static class ManifestValidator
 {
+    /// <summary>Checks a whole object, before it is pruned.</summary>
+    internal static IEnumerable<string> Check(ManifestObject manifest, string ns, bool allowsUnknownFields)
+    {
+        var (json, id) = (manifest.Json, manifest.Id);
+        if (EvaluatedKind.Parse(id.Kind) is { } meant && meant.Name != id.Kind && json.TextAt("apiVersion") == meant.ApiVersion)
+            return [$"kind is {id.Kind}: must be {meant.Name}"];
+        if (manifest.Kind is not { } kind)
+            return [];
+        if (id.Key().Contains('{', StringComparison.Ordinal))
+            return ["its name or namespace is a template or a variable: render the file first"];
+        var mistakes = ObjectSchemas.Standard.Check(kind.Name, json, allowsUnknownFields);
+        // An unknown field explains a missing one, but the readers of policies know more about both.
+        var comesFirst = kind.Role != KindRole.Policy && json.TextAt("apiVersion") == kind.ApiVersion && mistakes.Any(mistake => mistake.IsUnknown);
+        if (!comesFirst && Check(kind, json, ns).ToList() is [_, ..] problems)
+            return problems;
+        return mistakes.Count > 0 ? mistakes.Select(mistake => $"{mistake}") : CrossFieldRules.Check(kind, json);
+    }
+
+    /// <summary>Checks the fields that are evaluated.</summary>
     /// <param name="ns">The namespace of an object that specifies none.</param>
     /// <returns>Each mistake, with its field and remedy.</returns>
     public static IEnumerable<string> Check(EvaluatedKind kind, JsonElement manifest, string ns)

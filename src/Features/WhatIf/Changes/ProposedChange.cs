@@ -34,7 +34,13 @@ public sealed record ProposedObject(
 /// <summary>An object, or a field of one, that is not evaluated.</summary>
 /// <param name="Action">added, changed, deleted, or applied if its previous version is not known.</param>
 /// <param name="Field">Null for the whole object.</param>
-public sealed record OtherObject(ObjectId Id, string File, string Action, string? Field = null);
+/// <param name="AffectsNetwork">False only for the kinds that are known not to decide which connections work.</param>
+/// <param name="Accepted">The reason in the file of accepted findings; null unless that lists the object.</param>
+public sealed record OtherObject(ObjectId Id, string File, string Action, string? Field = null, bool AffectsNetwork = true, string? Accepted = null)
+{
+    /// <summary>Whether it might break a connection without a finding.</summary>
+    public bool IsDoubtful() => AffectsNetwork && Accepted is null;
+}
 
 /// <summary>What a change does to an object.</summary>
 public static class ObjectAction

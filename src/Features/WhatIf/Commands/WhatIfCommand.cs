@@ -3,6 +3,7 @@ using System.CommandLine;
 using System.Text.Json;
 using Fabric.CommandLine;
 using Fabric.CommandLine.Commands;
+using Fabric.CommandLine.Manifests;
 using Fabric.CommandLine.Output;
 using Fabric.CommandLine.Sources;
 using Fabric.Messages;
@@ -34,6 +35,12 @@ internal sealed class WhatIfCommand(CommonOptions common)
     private readonly Option<string[]> _drained = new("--drain") { Description = "A node that would be drained", HelpName = "NODE" };
 
     private readonly Option<bool> _enforce = new("--enforce") { Description = "Evaluate the files' policies as enforced, even in audit mode" };
+
+    private readonly Option<bool> _validate = new("--validate")
+    {
+        Description = "With false, ignore unknown fields, such as those of a later Kubernetes", DefaultValueFactory = _ => true,
+    };
+
     private readonly NamespaceOptions _namespaces = new(common, NamespaceUse.Manifests);
 
     private readonly Option<string?> _since = new("--since")
@@ -87,8 +94,9 @@ internal sealed class WhatIfCommand(CommonOptions common)
     public static int ExitCodeOf(WhatIfResult result, params IReadOnlyCollection<Effect> failOn)
     {
         var effects = result.Findings.Where(finding => finding.Accepted is null).Select(finding => finding.Effect).ToHashSet();
+        var isIncomplete = result.Missing.Any(missing => missing.Accepted is null) || result.NotEvaluated.Any(other => other.IsDoubtful());
         return effects.Overlaps([Effect.Break, Effect.Rollout, .. failOn]) ? ExitCode.WouldBlock
-            : effects.Contains(Effect.Undecided) || result.Missing.Any(missing => missing.Accepted is null) ? ExitCode.Unreachable
+            : effects.Contains(Effect.Undecided) || isIncomplete ? ExitCode.Unreachable
             : ExitCode.Ok;
     }
 
@@ -100,10 +108,10 @@ internal sealed class WhatIfCommand(CommonOptions common)
             Shows which recorded connections a change would break, and what it would make reachable. It changes nothing.
 
             It evaluates policies, labels, Services, workloads, egress IPs, pools and drains, and names the other objects.
-            Exit code {ExitCode.WouldBlock}: a connection would break. {ExitCode.Unreachable}: none is known to, but one is undecided or records are missing.
+            Exit code {ExitCode.WouldBlock}: a connection would break. {ExitCode.Unreachable}: none is known to, but not all of the change could be evaluated.
             """)
         {
-            _files, _base, _deleted, _drained, _enforce, _since, _accept, _failOn, _output, _recursive, _input,
+            _files, _base, _deleted, _drained, _enforce, _validate, _since, _accept, _failOn, _output, _recursive, _input,
         };
         _namespaces.AddTo(command);
         command.SetAction(RunAsync);
@@ -114,7 +122,7 @@ internal sealed class WhatIfCommand(CommonOptions common)
     {
         try
         {
-            return JsonSerializer.Deserialize(await YamlObjects.ReadTextAsync(Manifests.StandardInput, cancellationToken), WhatIfJson.Default.WhatIfInput)
+            return JsonSerializer.Deserialize(await YamlObjects.ReadTextAsync(ManifestReader.StandardInput, cancellationToken), WhatIfJson.Default.WhatIfInput)
                 ?? throw new JsonException("it is null");
         }
         catch (Exception e) when (e is JsonException or FormatException)
@@ -155,14 +163,12 @@ internal sealed class WhatIfCommand(CommonOptions common)
         var (deleted, drained) = (parsed.GetValue(_deleted) ?? [], parsed.GetValue(_drained) ?? []);
         if (files.Length == 0 && (previous.Length > 0 || deleted.Length + drained.Length == 0))
             throw new CommandException(ExitCode.Usage, "name the change: -f FILE, --delete KIND/NAME or --drain NODE. With --base, -f is required");
-        if (files.Concat(previous).Append(parsed.GetValue(_accept)).Count(name => name == Manifests.StandardInput) > 1)
+        if (files.Concat(previous).Append(parsed.GetValue(_accept)).Count(name => name == ManifestReader.StandardInput) > 1)
             throw new CommandException(ExitCode.Usage, "only one file can be standard input: write the others to files, or use <(COMMAND)");
-        var proposed = (await new Manifests(ns, validates: true).AddFilesAsync("-f", files, cancellationToken)).Build();
-        var old = (await new Manifests(ns, validates: false).AddFilesAsync("--base", previous, cancellationToken)).Build();
-        // A renderer that fails in a pipe leaves no objects, which must pass neither as a harmless change nor as a known base.
-        if (files.Length > 0 && (proposed.IsEmpty ? old.IsEmpty : proposed.All(manifest => manifest.Id.Kind == Manifests.NoKind)))
-            throw new CommandException(ExitCode.Usage, $"there is no object in {string.Join(", ", files)}: check the command that renders the manifests");
-        var change = ManifestComparison.Compare(ns, proposed, old.IsEmpty ? null : old, deleted, drained);
+        var validation = parsed.GetValue(_validate) ? Validation.Strict : Validation.AllowUnknownFields;
+        var old = previous.Length == 0 ? null : await new ManifestReader("--base").AddAsync(previous, cancellationToken);
+        var proposed = await new ManifestReader("-f").AddAsync(files, cancellationToken);
+        var change = ManifestComparison.Compare(ns, proposed, old, deleted, drained, validation);
         return new WhatIfInput(change with { Enforces = parsed.GetValue(_enforce) }, await ReadAcceptedAsync(parsed, cancellationToken));
     }
 

@@ -26,9 +26,12 @@ internal static partial class WhatIfMarkdown
             lines.AddRange(["#### ? Missing records", "", .. Items(missing)]);
         if (WhatIfText.RemedyForMissing(result) is { } remedy)
             lines.AddRange([$"Remedy: {Code(remedy)}", ""]);
+        var doubtful = WhatIfText.NotEvaluated(result, isDoubtful: true);
+        if (WhatIfText.RemedyForDoubtful(result) is { } check)
+            lines.AddRange([$"#### ? {WhatIfText.DoubtfulHeading}", "", .. Items(doubtful), $"Remedy: {Code(check)}", ""]);
         lines.AddRange(Folded("Accepted", [.. WhatIfText.Accepted(result)]));
         lines.AddRange(Folded("Selects no pod", WhatIfText.UnusedPolicies(result)));
-        lines.AddRange(Folded("Not evaluated", [.. result.NotEvaluated.Select(WhatIfText.Describe)]));
+        lines.AddRange(Folded("Not evaluated", WhatIfText.NotEvaluated(result, isDoubtful: false)));
         lines.AddRange(Folded("Not known", [.. result.Limits]));
         // Each block ends with an empty line, which the last one does not need.
         var length = 0;

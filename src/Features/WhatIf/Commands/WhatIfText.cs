@@ -6,6 +6,8 @@ namespace Fabric.WhatIf;
 /// <summary>The wording that the terminal, Markdown and the web UI have in common.</summary>
 internal static class WhatIfText
 {
+    public const string DoubtfulHeading = "Not evaluated, and might affect connections";
+
     public static string MarkOf(Effect effect) => effect switch
     {
         Effect.Break or Effect.Rollout => "✗",
@@ -35,6 +37,7 @@ internal static class WhatIfText
         return breaks.Length > 0 ? $"✗ {string.Join(", and ", breaks)}"
             : counts.TryGetValue(Effect.Undecided, out var undecided) ? $"? {HeadingOf(Effect.Undecided, undecided)}"
             : result.Missing.Any(missing => missing.Accepted is null) ? "? no recorded connection would break, but records are missing"
+            : result.NotEvaluated.Any(other => other.IsDoubtful()) ? "? no evaluated object would break a connection, but another might"
             : result.Findings.Any(finding => finding.Effect <= Effect.Undecided) ? "✓ only accepted connections would break"
             : result.Changes.IsEmpty ? "✓ no evaluated object would change"
             : "✓ no recorded connection would break";
@@ -53,7 +56,23 @@ internal static class WhatIfText
     public static string[] UnusedPolicies(WhatIfResult result) =>
         [.. result.Changes.Where(change => change.Pods == 0).Select(change => $"{change.File}: {change.Id}")];
 
-    public static string Describe(OtherObject other) => $"{other.File}: {other.Id}{(other.Field is null ? $" is {other.Action}" : $": {other.Field} changes")}";
+    /// <param name="isDoubtful">Selects those that might affect connections and are not accepted, or else all others.</param>
+    public static string[] NotEvaluated(WhatIfResult result, bool isDoubtful) =>
+    [
+        .. from other in result.NotEvaluated
+           where other.IsDoubtful() == isDoubtful
+           let change = other.Field is null ? $" is {other.Action}" : $": {other.Field} changes"
+           select $"{other.File}: {other.Id}{change}{AcceptedText(other.Accepted)}",
+    ];
+
+    /// <returns>Null if no object that is not evaluated might affect connections.</returns>
+    public static string? RemedyForDoubtful(WhatIfResult result)
+    {
+        if (result.NotEvaluated.FirstOrDefault(other => other.IsDoubtful()) is not { } first)
+            return null;
+        var withBase = first.Action == ObjectAction.Applied ? "pass --base, so that only changed objects count, or " : "";
+        return $"{withBase}check each by hand, and add an entry such as {{object: {first.Id}}} to the file of --accept";
+    }
 
     public static string Describe(MissingRecords missing) =>
         $"node {missing.Node}: {missing.Reason}{AcceptedText(missing.Accepted)}";

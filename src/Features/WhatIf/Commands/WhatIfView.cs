@@ -20,8 +20,9 @@ internal static class WhatIfView
         }
         WriteList("Accepted", [.. WhatIfText.Accepted(result)]);
         WriteList("Missing records", [.. result.Missing.Select(WhatIfText.Describe)], WhatIfText.RemedyForMissing(result));
+        WriteList(WhatIfText.DoubtfulHeading, WhatIfText.NotEvaluated(result, isDoubtful: true), WhatIfText.RemedyForDoubtful(result));
         WriteList("Selects no pod", WhatIfText.UnusedPolicies(result));
-        WriteList("Not evaluated", [.. result.NotEvaluated.Select(WhatIfText.Describe)]);
+        WriteList("Not evaluated", WhatIfText.NotEvaluated(result, isDoubtful: false));
         WriteList("Changed", showsAll ? [.. result.Changes.Select(WhatIfText.Describe)] : []);
         WriteList("Not known", [.. result.Limits]);
         if (!result.Changes.IsEmpty)

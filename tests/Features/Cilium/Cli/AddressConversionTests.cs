@@ -57,7 +57,7 @@ public sealed class AddressConversionTests
     [Theory]
     [InlineData("blocks: [{cidr: 192.0.2/24}]", "spec.blocks[0].cidr")]
     [InlineData("blocks: [{start: 192.0.2.9, stop: 192.0.2.1}]", "spec.blocks[0].stop")]
-    [InlineData("blocks: [null]", "spec.blocks[0].start")]
+    [InlineData("blocks: [null]", "spec.blocks[0]")]
     [InlineData("blocks: none", "spec.blocks")]
     [InlineData("blocks: [{cidr: 192.0.2.0/24}]", "spec.blocks")]
     [InlineData("blocks: [{start: 198.51.100.1}], serviceSelector: {app: web}", "spec.serviceSelector.app")]

@@ -21,8 +21,6 @@ public sealed class CiliumCommandTests : IDisposable
 
     private const string Values = "{ipam: {mode: kubernetes}, l2announcements: {enabled: true}, tunnelProtocol: geneve}";
 
-    private const string Flux = "apiVersion: kustomize.toolkit.fluxcd.io/v1, kind: Kustomization";
-
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("fab-t");
 
     private string Repository => Path.Combine(_folder.FullName, "repository");
@@ -56,7 +54,14 @@ public sealed class CiliumCommandTests : IDisposable
 
     [Theory]
     [InlineData($$"""{kind: HelmRelease, metadata: {name: cni}, spec: {chartRef: {name: cilium}, values: {{Values}} } }""")]
-    [InlineData("{kind: HelmRelease, metadata: {name: cni}, spec: {chart: {spec: {chart: cilium}}, valuesFrom: [{name: generated}]}}", Values)]
+    [InlineData("{kind: HelmRelease, metadata: {name: cni}, spec: {chart: {spec: {chart: cilium}}, valuesFrom: [{name: generated}]}}",
+        $$"""{apiVersion: v1, kind: ConfigMap, metadata: {name: generated-5f2k8t7h9c}, data: {values.yaml: "{{Values}}"} }""")]
+    [InlineData("{kind: HelmRelease, metadata: {name: cni, namespace: a}, spec: {chartRef: {name: cilium}, values: {ipam: {mode: kubernetes}}, "
+        + "valuesFrom: [{name: v, valuesKey: p, targetPath: tunnelProtocol}]}}", """
+        {apiVersion: v1, kind: ConfigMap, metadata: {name: v, namespace: a}, data: {p: '"geneve"'}}
+        ---
+        {apiVersion: v1, kind: ConfigMap, metadata: {name: v, namespace: b}, data: {p: vxlan}}
+        """)]
     [InlineData($$"""{kind: Application, metadata: {name: cni}, spec: {source: {chart: cilium, helm: {values: "{{Values}}"} } } }""")]
     [InlineData("{kind: Application, metadata: {name: cni}, spec: {sources: [{chart: cilium, helm: {valueFiles: [$git/cilium/values.yaml], "
         + "parameters: [{name: tunnelProtocol, value: geneve}]}}]}}", "{ipam: {mode: kubernetes}, tunnelProtocol: vxlan}")]
@@ -65,7 +70,7 @@ public sealed class CiliumCommandTests : IDisposable
     [InlineData("{kind: HelmRelease, metadata: {name: other}, spec: {chartRef: {name: other}, values: {routingMode: native}}}", Values)]
     public async Task It_finds_Ciliums_configuration_in_a_repository(string release, string? valuesFile = null)
     {
-        Write("cilium/release.yaml", release);
+        Write("cilium/release.yaml", $"{{apiVersion: example.org/v1, {release[1..]}");
         Write("cilium/values.yaml", valuesFile ?? "");
 
         var run = await RunAsync("-f", Repository, "--values");
@@ -74,37 +79,38 @@ public sealed class CiliumCommandTests : IDisposable
     }
 
     [Fact]
-    public async Task It_follows_kustomizations_and_variables_and_names_what_it_cannot_read()
+    public async Task It_replaces_the_given_variables_and_names_what_it_cannot_convert()
     {
-        const string Redirect = "{apiVersion: cilium.io/v2, kind: CiliumLocalRedirectPolicy, metadata: {name: '${APP}'}}";
-        Write("flux/apps.yaml", $$"""
-            { {{Flux}}, metadata: {name: a}, spec: {path: ./net, postBuild: {substituteFrom: [{kind: ConfigMap, name: settings}]} } }
-            ---
-            { {{Flux}}, metadata: {name: b}, spec: {path: ./shared, targetNamespace: shop, postBuild: {substitute: {APP: web} } } }
-            ---
-            { {{Flux}}, metadata: {name: c}, spec: {path: ./shared, postBuild: {substitute: {APP: db} } } }
-            ---
-            {kind: ConfigMap, metadata: {name: settings}, data: {NET: 192.0.2} }
-            """);
-        Write("shared/kustomization.yaml", "{namespace: data, resources: [./redirect.yaml, .]}");
-        Write("shared/redirect.yaml", Redirect);
-        Write("shared/unlisted.yaml", Redirect.Replace("${APP}", "old", StringComparison.Ordinal));
-        Write("net/pool.yaml", Pool.Replace("192.0.2.64/27", "'${NET}.${FIRST}/${LENGTH:=27}'", StringComparison.Ordinal));
-        Write("chart/templates/pool.yaml", $"{{{{- if .Values.pool }}}}\n{Pool}{{{{- end }}}}\n");
+        Write("flux.yaml", "{apiVersion: kustomize.toolkit.fluxcd.io/v1, kind: Kustomization, metadata: {name: apps}, spec: {path: ./elsewhere}}");
+        Write("net/pool.yaml", Pool.Replace("192.0.2.64/27", "'192.0.2.${FIRST:=32}/27'", StringComparison.Ordinal));
+        Write("net/macvlan.yaml", "{apiVersion: k8s.cni.cncf.io/v1, kind: NetworkAttachmentDefinition, metadata: {name: iot, namespace: home}}");
         Write("ansible/tasks.yaml", "- name: unrelated\n");
         Write("calico.yaml", "{apiVersion: projectcalico.org/v3, kind: NetworkPolicy, metadata: {name: other}}");
-        File.CreateSymbolicLink(Path.Combine(Repository, "dangling.yaml"), "/nonexistent");
 
         var (kept, given) = (await RunAsync("-f", Repository, "-o", "json"), await RunAsync("-f", Repository, "--var", "FIRST=64", "-o", "json"));
 
         Assert.Equal(1, kept.ExitCode);
-        Assert.Equal(["192.0.2.${FIRST}/27", "192.0.2.64/27"],
+        Assert.Equal(["192.0.2.${FIRST:=32}/27", "192.0.2.64/27"],
             new[] { kept, given }.Select(run => $"{JsonNode.Parse(run.Stdout)!["objects"]![0]!["spec"]!["addresses"]![0]}"));
-        Assert.Equal(
-        [
-            "MissingFeature CiliumLocalRedirectPolicy data/db", "MissingFeature CiliumLocalRedirectPolicy shop/web", "LeftOut File",
-            "Action CiliumLoadBalancerIPPool lan", "Information CiliumLocalRedirectPolicy old",
-        ], JsonNode.Parse(kept.Stdout)!["notes"]!.AsArray().Where(note => note!["object"] is not null).Select(note => $"{note!["kind"]} {note["object"]}"));
+        Assert.Equal(["Action Kustomization apps", "Action NetworkAttachmentDefinition home/iot", "Action CiliumLoadBalancerIPPool lan"],
+            JsonNode.Parse(kept.Stdout)!["notes"]!.AsArray().Where(note => note!["object"] is not null).Select(note => $"{note!["kind"]} {note["object"]}"));
+    }
+
+    [Fact]
+    public async Task Values_that_are_missing_are_reported_and_a_named_file_overrides_the_releases_own()
+    {
+        var release = Write("release.yaml", $$"""
+            apiVersion: helm.toolkit.fluxcd.io/v2
+            kind: HelmRelease
+            metadata: {name: cilium}
+            spec: {chartRef: {name: cilium}, valuesFrom: [{kind: ConfigMap, name: site}], values: {{Values}} }
+            """);
+
+        var (alone, both) = (await RunAsync("-f", release), await RunAsync("-f", release, "-f", Write("site.yaml", "tunnelProtocol: vxlan"), "--values"));
+
+        Assert.Equal(1, alone.ExitCode);
+        Assert.Contains("HelmRelease cilium: spec.valuesFrom[0]", alone.Stderr, StringComparison.Ordinal);
+        Assert.Equal("options:\n  pod-cidr-source: kubernetes\n", both.Stdout);
     }
 
     [Theory]
@@ -149,8 +155,8 @@ public sealed class CiliumCommandTests : IDisposable
     }
 
     [Theory]
-    [InlineData("a: [", "-f FILE: line ")]
-    [InlineData("{kind: Secret, metadata: {name: key}}", "FILE: there are neither objects of Cilium nor its Helm values")]
+    [InlineData("a: [", "FILE, line ")]
+    [InlineData("{apiVersion: v1, kind: Secret, metadata: {name: key}}", "FILE: there are neither objects of Cilium nor its Helm values")]
     [InlineData(Pool, "--var NET: write NAME=VALUE", "--var", "NET")]
     [InlineData(Pool, "--ingress-pods gateway/app: write", "--ingress-pods", "gateway/app")]
     [InlineData(Pool, "--ingress-pods app=envoy: write", "--ingress-pods", "app=envoy")]

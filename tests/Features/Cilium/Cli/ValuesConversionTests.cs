@@ -1,4 +1,5 @@
 using Fabric.Cilium;
+using Fabric.CommandLine.Manifests;
 using static Fabric.Cli.Tests.Converted;
 
 namespace Fabric.Cli.Tests;
@@ -26,13 +27,13 @@ public sealed class ValuesConversionTests
     [InlineData($"{Kubernetes}, kubeProxyReplacement: '${{REPLACE}}'", "pod-cidr-source:kubernetes}", "LeftOut  kube-proxy-replacement")]
     [InlineData($"{Kubernetes}, loadBalancer: {{mode: dsr}}, extraConfig: {{bpf-lb-algorithm: maglev}}, extraArgs: [--enable-host-firewall]",
         "pod-cidr-source:kubernetes}", "MissingFeature  bpf-lb-algorithm; MissingFeature  enable-host-firewall")]
+    [InlineData($"{Kubernetes}, routingMode: Native", "pod-cidr-source:kubernetes}", "LeftOut  routing-mode")]
     public void Ciliums_values_become_Fabrics(string values, string options, string notes)
     {
         var output = new ConversionOutput();
-        var reader = new FileReader(new Dictionary<string, string>(), output);
-        reader.Add("values.yaml", $"{{{values}}}", isNamed: true);
+        var reader = new FileReader(new ManifestReader("-f").Add("values.yaml", $"{{{values}}}"), new Dictionary<string, string>(), output);
 
-        CiliumConversion.Run(reader.Build(), output);
+        CiliumConversion.Run(reader.Read(), output);
 
         Assert.Equal(($"{{options:{{{options}}}", notes), (Plain(output.Values), string.Join("; ", output.Differences())));
     }

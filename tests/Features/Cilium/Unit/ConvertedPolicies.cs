@@ -18,6 +18,7 @@ internal sealed class ConvertedPolicies
         var config = new CiliumConfig(new SourceObject("ConfigMap", "kube-system", "cilium-config", default),
             settings.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(setting => setting.Split('=')).ToDictionary(pair => pair[0], pair => pair[1]));
         _input = new CiliumInput(objects, config, isCluster);
+        SourceSchemas.Report(_input, Output);
         PolicyConversion.Convert(_input, Output);
         NetworkPolicyReview.Convert(_input, Output);
     }

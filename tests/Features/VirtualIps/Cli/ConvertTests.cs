@@ -95,10 +95,14 @@ public sealed class ConvertTests
     [Fact]
     public async Task The_output_is_YAML_in_which_text_stays_text()
     {
-        var input = $"{Pool("on", "addresses: [192.0.2.1/32], autoAssign: false")}\n---\n{{kind: L2Advertisement, spec: {{nodeSelectors: [{{matchLabels: {{a: '1', b: 'yes'}}}}]}}}}";
+        var input = """
+            {apiVersion: metallb.io/v1beta1, kind: IPAddressPool, metadata: {name: 'on'}, spec: {addresses: [192.0.2.1/32], autoAssign: false}}
+            ---
+            {apiVersion: metallb.io/v1beta1, kind: L2Advertisement, spec: {nodeSelectors: [{matchLabels: {a: '1', b: 'yes'}}]}}
+            """;
 
         var run = await CliBinary.RunInShellAsync("/nonexistent",
-            $"convert metallb -f - <<END\n{input.Replace("name: on", "name: 'on'", StringComparison.Ordinal)}\nEND");
+            $"convert metallb -f - <<END\n{input}\nEND");
 
         var pool = JsonObject.Create(Assert.Single(YamlObjects.Read(run.Stdout)).Object)!;
         Assert.Equal((0, ""), (run.ExitCode, run.Stderr));

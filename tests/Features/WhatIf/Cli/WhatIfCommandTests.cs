@@ -13,6 +13,8 @@ public sealed class WhatIfCommandTests : IDisposable
 
     private const string Secret = "apiVersion: v1\nkind: Secret\nmetadata: {name: key}\nstringData: {password: hunter2}\n";
 
+    private const string Hook = "apiVersion: v1\nkind: Pod\nmetadata: {annotations: {helm.sh/hook: test}}\n";
+
     private const string Deployment = """
         apiVersion: apps/v1
         kind: Deployment
@@ -59,6 +61,33 @@ public sealed class WhatIfCommandTests : IDisposable
         Assert.Equal((exitCode, 5), (run.ExitCode, JsonSerializer.Deserialize(run.Stdout, WhatIfJson.Default.WhatIfResult)!.Findings.Length));
     }
 
+    [Theory]
+    [InlineData("networking.k8s.io/v1", "Ingress", "shop", "", 3)]
+    [InlineData("networking.k8s.io/v1", "Ingress", "shop", "{object: Ingress shop/*}", 0)]
+    [InlineData("networking.k8s.io/v1", "Ingress", "shop", "{to: '*'}", 3)]
+    [InlineData("example.org/v1", "Secret", "shop", "", 3)]
+    [InlineData("v1", "ConfigMap", "kube-system", "", 3)]
+    [InlineData("v1", "ConfigMap", "shop", "", 0)]
+    public async Task An_unevaluated_object_passes_only_if_it_is_harmless_or_accepted(string version, string kind, string ns, string entry, int exitCode)
+    {
+        await using var admin = await RunningAdmin.StartAsync();
+        var file = Write("new.yaml", $"{{apiVersion: {version}, kind: {kind}, metadata: {{name: web, namespace: {ns}}}}}");
+
+        var run = await CliBinary.RunAsync(admin.SocketPath, "what-if", "-f", file, "--accept", Write("ok.yaml", $"accept: [{entry}]"));
+
+        Assert.Equal((exitCode, exitCode == 3), (run.ExitCode, run.Stdout.Contains($"{{object: {kind} {ns}/web}}", StringComparison.Ordinal)));
+    }
+
+    [Fact]
+    public async Task The_fields_of_a_later_Kubernetes_pass_without_validation()
+    {
+        var file = Write("new.yaml", Service.Replace("ports:", "later: true, ports:", StringComparison.Ordinal));
+
+        var (_, sent) = (await WhatIfCommand.TakeFilesAsync(["what-if", "-f", file, "--validate=false"]))!.Value;
+
+        Assert.Single(JsonSerializer.Deserialize(sent, WhatIfJson.Default.WhatIfInput)!.Change.Objects);
+    }
+
     [Fact]
     public async Task No_secret_leaves_the_users_machine_but_a_changed_one_is_named()
     {
@@ -88,7 +117,7 @@ public sealed class WhatIfCommandTests : IDisposable
             "list" => Write("new.yaml", $"apiVersion: v1\nkind: List\nitems:\n{string.Concat(indented)}"),
             "windows" => Write("new.yaml", $"\uFEFF{plain.ReplaceLineEndings("\r\n")}"),
             _ => Write("new.yaml",
-                $"---\n# Source: a.yaml\n---\n\n---\n# Source: b.yaml\n{plain}...\n---\nkind: Pod\nmetadata: {{annotations: {{helm.sh/hook: test}}}}\n"),
+                $"---\n# Source: a.yaml\n---\n\n---\n# Source: b.yaml\n{plain}...\n---\n{Hook}"),
         };
 
         var (_, sent) = (await WhatIfCommand.TakeFilesAsync(["what-if", "-f", saved, "--base", Write("old.yaml", plain)]))!.Value;
@@ -100,6 +129,7 @@ public sealed class WhatIfCommandTests : IDisposable
     [Theory]
     [InlineData("app: db}, ports", "app: 1}, ports", "document 1 (Service default/db): spec.selector.app has the wrong type")]
     [InlineData("[{port: 5432}]", "[{port: 5432}, null]", "document 1 (Service default/db): spec.ports[1] is empty")]
+    [InlineData("{selector: {app", "{selecter: {app", "document 1 (Service default/db): spec.selecter is not a known field: write selector")]
     [InlineData("port: 5432", "port: 70000", "document 1 (Service default/db): spec.ports[0].port is 70000")]
     [InlineData("apps/v1", "apps/v1beta1", "document 2 (Deployment default/db): apiVersion is apps/v1beta1: must be apps/v1")]
     [InlineData("{labels: {app: db}", "{labels: {app: web}", "document 2 (Deployment default/db): spec.selector (app=db) does not match")]
@@ -117,6 +147,8 @@ public sealed class WhatIfCommandTests : IDisposable
     [InlineData("name the change")]
     [InlineData("there is no object in /dev/null", "-f", "/dev/null")]
     [InlineData("there is no object in /dev/null", "-f", "/dev/null", "--base", "/dev/null")]
+    [InlineData("there is no object in /dev/null: check the command that renders the previous", "-f", "policy.yaml", "--base", "/dev/null")]
+    [InlineData("there is no object in /dev/null", "-f", "policy.yaml", "-f", "/dev/null")]
     [InlineData("only one file can be standard input", "-f", "-", "--base", "-")]
     [InlineData("--delete db: write KIND/NAME", "--delete", "db")]
     [InlineData("--delete secret/key: the kind secret is not evaluated", "--delete", "secret/key")]
@@ -132,7 +164,7 @@ public sealed class WhatIfCommandTests : IDisposable
 
     [Theory]
     [InlineData("a: [", "line 2, column 1: ")]
-    [InlineData("- a\n- b", "line 1: a document must be an object with apiVersion, kind and metadata")]
+    [InlineData("- a\n- b", "document 1: it is not an object with apiVersion and kind")]
     [InlineData("a: &a [*a]", "")]
     [InlineData(Service + "---\napiVersion: networking.k8s.io/v1\nkind: NetworkPolicy\nmetadata: {name: db}\nspec: {podSelector: {matchLabels: {version: 1.5}}}",
         "document 2 (NetworkPolicy default/db): spec.podSelector.matchLabels[version] is 1.5: must be ")]

@@ -133,7 +133,7 @@ public sealed class ApplyToolTests
         apiVersion: batch/v1
         kind: Job
         metadata: {name: {{name}}, annotations: {helm.sh/hook: {{hook}} } }
-        spec: {template: {metadata: {labels: {component: {{component}} } }, spec: {containers: [{name: main, image: migrate}]} } }
+        spec: {template: {metadata: {labels: {component: {{component}} } }, spec: {restartPolicy: Never, containers: [{name: main, image: migrate}]} } }
 
         """;
 

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Text;
 using System.Text.Json;
 using Fabric.FlowRecords;
+using Fabric.CommandLine.Manifests;
 using Fabric.Kubernetes;
 using Fabric.KubernetesApi;
 using Fabric.Messages;
@@ -47,7 +48,7 @@ internal sealed class ChangeLab(bool isV6 = false) : IClusterRecords
     /// <summary>Applies manifests. Each Service gets ClusterIPs, and each workload its pods, on the nodes in turn.</summary>
     public ChangeLab Install(string manifests, string ns = Shop)
     {
-        foreach (var manifest in new Manifests(ns, validates: true).Add("installed", manifests).Build())
+        foreach (var manifest in new ManifestReader("-f").Add("installed", manifests).ReadObjects(ns))
         {
             Api.LoadText(manifest.Json.GetRawText(), manifest.Id.Namespace ?? ns);
             if (manifest.Id.Kind == EvaluatedKind.Service)
@@ -135,8 +136,8 @@ internal sealed class ChangeLab(bool isV6 = false) : IClusterRecords
     public async Task<WhatIfResult> PredictAsync(string manifests, string? previous = null, string[]? deleted = null, string[]? drained = null,
         bool asTeam = false, string ns = Shop, bool enforces = false)
     {
-        var change = ManifestComparison.Compare(ns, new Manifests(ns, validates: true).Add("new.yaml", manifests).Build(),
-            previous is null ? null : new Manifests(ns, validates: false).Add("old.yaml", previous).Build(), deleted ?? [], drained ?? []);
+        var proposed = manifests.Length == 0 ? new ManifestReader("-f") : new ManifestReader("-f").Add("new.yaml", manifests);
+        var change = ManifestComparison.Compare(ns, proposed, previous is null ? null : new ManifestReader("--base").Add("old.yaml", previous), deleted ?? [], drained ?? []);
         change = change with { Enforces = enforces };
         var sent = JsonSerializer.Deserialize(JsonSerializer.Serialize(change, WhatIfJson.Default.ProposedChange), WhatIfJson.Default.ProposedChange)!;
         using var evaluator = new ChangeEvaluator(new SimulatedKubernetesApi(Api), this, _time);

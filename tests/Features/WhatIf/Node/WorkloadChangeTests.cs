@@ -253,7 +253,8 @@ public sealed class WorkloadChangeTests
 
         static string CronJob(string tier) => $$"""
             {apiVersion: batch/v1, kind: CronJob, metadata: {name: backup},
-             spec: {jobTemplate: {spec: {template: {metadata: {labels: {app: backup, tier: {{tier}} } } } } } } }
+             spec: {schedule: "@daily", jobTemplate: {spec: {template: {metadata: {labels: {app: backup, tier: {{tier}} } },
+                    spec: {restartPolicy: Never, containers: [{name: main, image: backup}]} } } } } }
             """;
     }
 
@@ -305,4 +306,21 @@ public sealed class WorkloadChangeTests
     }
 
     private static ChangeLab Shop(bool isV6) => new ChangeLab(isV6).Install(s_chart).Call("web", "db", 5432, "db", 5432);
+
+    [Theory]
+    [InlineData("redis-0.redis-headless.shop.svc.cluster.local", 6379, true)]
+    [InlineData(null, 6379, true)]
+    [InlineData(null, 9121, false)]
+    public async Task The_only_pod_of_a_StatefulSet_is_missed_by_the_clients_of_its_headless_Service(string? domain, ushort port, bool isFound)
+    {
+        var lab = new ChangeLab()
+            .Install(s_web + Workload("redis", kind: "StatefulSet") + Yaml.Service("redis-headless", "app: redis", "{port: 6379}", "clusterIP: None"));
+        lab.Record(new TrafficFlow(lab.Pod("web"), lab.Pod("redis-0") with { Domain = domain }, PortRange.Tcp, port));
+
+        var findings = (await lab.PredictAsync(Workload("redis", kind: "StatefulSet", image: "app:2"))).Findings;
+
+        Assert.Equal(isFound ? ["rollout shop/web → shop/redis tcp/6379"] : [], findings.Select(Text));
+        Assert.All(findings, finding => Assert.Equal(
+            "let the clients retry. If the pause is expected, add {to: shop/redis, effect: rollout} to the file of --accept", finding.Remedy));
+    }
 }

@@ -2,8 +2,8 @@ using System.CommandLine;
 using System.Text.Json;
 using Fabric.CommandLine;
 using Fabric.CommandLine.Commands;
+using Fabric.CommandLine.Manifests;
 using Fabric.CommandLine.Output;
-using Fabric.CommandLine.Sources;
 using Fabric.Messages;
 
 namespace Fabric.VirtualIps;
@@ -35,8 +35,8 @@ internal sealed class MetalLbCommand(CommonOptions common, Kubectl kubectl)
         if (files.Length == 0)
             objects.AddRange(JsonElement.Parse(await kubectl.ReadAsync(["get", MetalLbKinds, "-A", "-o", "json"], cancellationToken)).GetProperty("items")
                 .EnumerateArray());
-        foreach (var file in files)
-            objects.AddRange(await ReadAsync(file, cancellationToken));
+        var documents = (await new ManifestReader("-f").AddAsync(files, cancellationToken)).Read();
+        objects.AddRange(documents.Where(document => document.Kind is not null).Select(document => document.Json));
         var conversion = new MetalLbConversion(objects);
         var pools = conversion.Run();
         ProgressLine.End();
@@ -45,18 +45,5 @@ internal sealed class MetalLbCommand(CommonOptions common, Kubectl kubectl)
         foreach (var note in conversion.Warnings.Concat(conversion.Errors))
             ProgressLine.WriteMessage($"fabric: {note}");
         return conversion.Errors.Count == 0 ? ExitCode.Ok : ExitCode.Failure;
-    }
-
-    private static async Task<List<JsonElement>> ReadAsync(string file, CancellationToken cancellationToken)
-    {
-        try
-        {
-            var text = await YamlObjects.ReadTextAsync(file, cancellationToken);
-            return [.. YamlObjects.Read(text).Select(document => document.Object)];
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException)
-        {
-            throw new CommandException(ExitCode.Usage, $"-f {file}: {e.Message}", e);
-        }
     }
 }

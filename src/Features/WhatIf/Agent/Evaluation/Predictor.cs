@@ -11,13 +11,16 @@ internal sealed record Prediction(Request Request, Effect Effect, Leg Before, Le
 {
     /// <summary>The Service that it depends on.</summary>
     public ObjectId? Service { get; init; } = Request.Frontend?.Service;
+
+    /// <summary>Whether every new version of the workload causes it, so that its owner may want to accept it.</summary>
+    public bool Recurs { get; init; }
 }
 
 /// <summary>Routes each request through the stages of a change, and reports the differences. Not thread-safe.</summary>
 internal sealed class Predictor(Scenario scenario, Stages stages, ImmutableArray<Request> requests, TeamView? team)
 {
     private readonly Router _router = new(stages.Now, scenario.Nodes, team?.Namespace);
-    private readonly ServerChecks _servers = new(stages, requests);
+    private readonly ServerChecks _servers = new(stages, scenario.Forecast, requests);
     private readonly PolicyDenials _denials = new(team);
     private readonly LikelySuccessors _successors = new(scenario, stages);
 

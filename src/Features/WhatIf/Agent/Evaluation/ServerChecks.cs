@@ -5,7 +5,7 @@ using Fabric.Messages;
 namespace Fabric.WhatIf.Agent;
 
 /// <summary>Checks what no rule decides about a connection that reaches its server: whether that listens, and whether the client still finds it.</summary>
-internal sealed class ServerChecks(Stages stages, ImmutableArray<Request> requests)
+internal sealed class ServerChecks(Stages stages, PodForecast forecast, ImmutableArray<Request> requests)
 {
     /// <summary>The ports at which workloads have got connections, except those that have refused some and never answered.</summary>
     private readonly HashSet<(string Workload, byte Protocol, ushort Port)> _served =
@@ -39,6 +39,9 @@ internal sealed class ServerChecks(Stages stages, ImmutableArray<Request> reques
         {
             var next = state.Objects.Services.GetValueOrDefault(service.Id);
             var successor = server is null ? null : state.VersionOf(server);
+            var isServed = isKnown || service.Ports.IsEmpty || service.FindPort(request.Flow.Protocol, request.Flow.Port) is not null;
+            if (next is not null && isServed && server is not null && service.Selects(server) && IsDown(state, request, server))
+                return (new Failure(Cause.NoEndpoint, $"the pod can't be reached through the headless {service.Id}"), service.Id);
             if (next is not null && (successor is null || !service.Selects(server!) || next.Selects(successor)))
                 continue;
             var problem = next is null ? "is deleted" : "no longer selects the pod";
@@ -89,6 +92,10 @@ internal sealed class ServerChecks(Stages stages, ImmutableArray<Request> reques
         return new Failure(isWrongPort ? Cause.WrongPort : Cause.NoListener, reason, remedy)
             { IsCertain = isAccurate, ServiceFields = ["ports", "selector", "clusterIP"] };
     }
+
+    /// <summary>Whether no pod of the server's workload runs at this stage, while the client does.</summary>
+    private bool IsDown(ClusterState state, Request request, Pod server) =>
+        state == stages.Rollout && forecast.HasDowntime(server) && request.Client.Pod?.Workload != server.Workload;
 
     /// <summary>Whether a leg of today leads to a pod's workload, which may have another name by then.</summary>
     private bool IsSameWorkload(Leg before, Pod pod) =>

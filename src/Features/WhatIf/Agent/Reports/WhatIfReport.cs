@@ -67,11 +67,14 @@ internal sealed class WhatIfReport(Evaluation evaluation)
         let worst = route.Where(prediction => prediction.Effect == effect).OrderBy(prediction => prediction.Request.IsV6)
             .ThenBy(prediction => prediction.Reason, StringComparer.Ordinal).ThenBy(prediction => prediction.Remedy, StringComparer.Ordinal).ToArray()
         select new ChangeFinding(effect, route.Key.From, route.Key.To, route.Key.Port, ReasonOf(worst, route.Key.From), _responsibility.Of(worst[0]),
-            worst[0].Leg.Failure?.Cause, RemedyOf(worst), route.Key.Network, worst.Max(prediction => prediction.Request.Recorded.Last), EndpointsOf(worst));
+            worst[0].Leg.Failure?.Cause, RemedyOf(worst, route.Key.To), route.Key.Network, worst.Max(prediction => prediction.Request.Recorded.Last),
+            EndpointsOf(worst));
 
     /// <summary>A rule for an address allows only its own IP family.</summary>
-    private static string? RemedyOf(Prediction[] same)
+    private static string? RemedyOf(Prediction[] same, string to)
     {
+        if (same[0] is { Recurs: true, Effect: Effect.Rollout })
+            return $"{same[0].Remedy}. If the pause is expected, add {{to: {to}, effect: rollout}} to the file of --accept";
         var (first, forV6) = (same[0], same.FirstOrDefault(prediction => prediction.Request.IsV6)?.Remedy);
         return first.Remedy is null || forV6 is null || forV6 == first.Remedy ? first.Remedy : $"{first.Remedy}. For IPv6, {forV6}";
     }
