@@ -22,6 +22,9 @@ internal sealed partial class ConfigFinder(
 
     private readonly ILookup<string, ManifestDocument> _maps = documents.Where(document => document.Kind == "ConfigMap").ToLookup(FileReader.NameOf);
 
+    private readonly ILookup<string, ManifestDocument> _filesByName =
+        documents.Where(document => document.Kind is null).DistinctBy(document => document.File).ToLookup(document => Path.GetFileName(document.File));
+
     public static CiliumConfig FromConfigMap(SourceObject map) =>
         new(map, map.Json.FieldsAt("data").DistinctBy(field => field.Name).ToDictionary(field => field.Name, field => HelmValues.TextOf(field.Value)));
 
@@ -31,7 +34,11 @@ internal sealed partial class ConfigFinder(
         List<CiliumConfig> found =
         [
             .. _maps[ConfigMapName].Where(map => map.Json.At("data") is not null).Take(MaxConfigs).Select(map => FromConfigMap(FileReader.ToSource(map))),
-            .. documents.Where(InstallsCilium).Take(MaxConfigs).Select(release => FromLayers(release, [.. LayersOf(release), .. overrides])),
+            // A release none of whose values are in the input must not pass for one with the chart's defaults.
+            .. from release in documents.Where(InstallsCilium).Take(MaxConfigs)
+               let layers = LayersOf(release).Concat(overrides).Where(layer => layer.ValueKind == JsonValueKind.Object).ToList()
+               where layers.Count > 0
+               select FromLayers(release, layers),
         ];
         var sets = documents.Where(document => document.Kind == "ApplicationSet");
         foreach (var set in sets.Where(set => Renderers.SourcesOf(set.Json.At("spec", "template") ?? default).Any(IsChart)))
@@ -94,7 +101,7 @@ internal sealed partial class ConfigFinder(
             yield return Referenced(release, index, reference);
         foreach (var helm in Renderers.SourcesOf(release.Json).Where(IsChart).Select(source => source.At("helm") ?? default))
         {
-            foreach (var name in helm.ItemsAt("valueFiles").Take(MaxLayers))
+            foreach (var name in helm.ItemsAt("valueFiles"))
                 yield return FromFile(release, $"{name}");
             yield return helm.At("valuesObject") ?? parse(release, "helm.values", helm.TextAt("values") ?? "");
             foreach (var parameter in helm.ItemsAt("parameters"))
@@ -125,8 +132,8 @@ internal sealed partial class ConfigFinder(
     private JsonElement FromFile(ManifestDocument release, string name)
     {
         var path = $"/{string.Join('/', name.Split('/').SkipWhile(part => part is ['$' or '.', ..]))}";
-        var files = documents.Where(file => file.Kind is null && Path.GetFullPath(file.File).EndsWith(path, StringComparison.Ordinal));
-        if (files.DistinctBy(file => file.File).ToList() is not [var only])
+        var files = _filesByName[Path.GetFileName(path)].Where(file => Path.GetFullPath(file.File).EndsWith(path, StringComparison.Ordinal));
+        if (files.ToList() is not [var only])
             return Missing(release, "helm.valueFiles");
         _unnamed.Remove(only);
         return only.Json;

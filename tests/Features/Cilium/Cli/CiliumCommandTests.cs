@@ -97,6 +97,18 @@ public sealed class CiliumCommandTests : IDisposable
     }
 
     [Fact]
+    public async Task A_release_without_any_of_its_values_does_not_switch_features_off()
+    {
+        var release = Write("release.yaml", Pool + "---\n{apiVersion: helm.toolkit.fluxcd.io/v2, kind: HelmRelease, metadata: {name: cilium}, "
+            + "spec: {chartRef: {name: cilium}, valuesFrom: [{kind: Secret, name: site}]}}");
+
+        var run = await RunAsync("-f", release, "-o", "json");
+
+        var leftOut = JsonNode.Parse(run.Stdout)!["notes"]!.AsArray().Where(note => $"{note!["kind"]}" == "LeftOut");
+        Assert.Equal(["spec.valuesFrom[0]"], leftOut.Select(note => $"{note!["field"]}"));
+    }
+
+    [Fact]
     public async Task Values_that_are_missing_are_reported_and_a_named_file_overrides_the_releases_own()
     {
         var release = Write("release.yaml", $$"""
