@@ -54,7 +54,8 @@ public sealed partial record EndpointName(EndpointKind Kind, string Namespace, s
     public IEnumerable<string> PodKeys => new[] { KindPrefix, Kind is EndpointKind.Any or EndpointKind.Pod && Namespace != AnyNamespace ? Namespace : null }
         .OfType<string>().Select(ns => $"{ns}/{Name}");
 
-    private bool IsUrl { get; init; }
+    /// <summary>The scheme, if it was given as a URL.</summary>
+    public string? Scheme { get; private init; }
 
     /// <exception cref="CommandException">The text has none of the accepted forms.</exception>
     public static EndpointName Parse(string text, string ns) =>
@@ -72,7 +73,7 @@ public sealed partial record EndpointName(EndpointKind Kind, string Namespace, s
 
     /// <summary>The port of <c>--port</c>, or else of the name. Only a URL's port, which may be implied, can be overridden.</summary>
     /// <exception cref="CommandException">They differ.</exception>
-    public ushort? ResolvePort(ushort? option) => option is null || Port is null || option == Port || IsUrl
+    public ushort? ResolvePort(ushort? option) => option is null || Port is null || option == Port || Scheme is not null
         ? option ?? Port
         : throw new CommandException(ExitCode.Usage, $"{this} has the port {Port}, and --port is {option}: leave out one of them");
 
@@ -125,7 +126,7 @@ public sealed partial record EndpointName(EndpointKind Kind, string Namespace, s
             "amqp" => 5672,
             _ => null,
         };
-        return host with { Kind = host.Address is null ? EndpointKind.Domain : EndpointKind.Address, Port = port, IsUrl = true };
+        return host with { Kind = host.Address is null ? EndpointKind.Domain : EndpointKind.Address, Port = port, Scheme = url.Scheme };
     }
 
     private static EndpointName? ParseName(string text, string ns) => text.Split('/') switch

@@ -10,6 +10,7 @@ namespace Fabric.Kubernetes;
     Converters = [typeof(KubernetesTimeConverter)])]
 [JsonSerializable(typeof(NodeObject))]
 [JsonSerializable(typeof(PodObject))]
+[JsonSerializable(typeof(WorkloadObject))]
 [JsonSerializable(typeof(EventObject))]
 [JsonSerializable(typeof(LeaseObject))]
 [JsonSerializable(typeof(SecretObject))]

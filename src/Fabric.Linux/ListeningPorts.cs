@@ -20,9 +20,7 @@ public static class ListeningPorts
     public static ImmutableArray<IPEndPoint> ReadSockets(NetworkNamespace target)
     {
         ArgumentNullException.ThrowIfNull(target);
-        // An open file stays bound to the namespace that it was opened in, so it can be read from outside.
-        StreamReader[] lists = target.Run(() => new[] { "tcp", "tcp6" }.Select(name => $"/proc/thread-self/net/{name}").Where(File.Exists)
-            .Select(path => new StreamReader(path)).ToArray());
+        var lists = Open(target, "tcp");
         var ports = ImmutableArray.CreateBuilder<IPEndPoint>();
         foreach (var list in lists)
         {
@@ -43,6 +41,31 @@ public static class ListeningPorts
     }
 
     /// <summary>The kernel prints an address as words of 32 bits in the host's byte order.</summary>
+    /// <summary>The UDP sockets that are bound and not connected, each with the memory that its unread datagrams take.</summary>
+    /// <exception cref="SystemCallException">The namespace can't be entered.</exception>
+    public static List<(IPEndPoint Address, long UnreadBytes)> ReadUdpSockets(NetworkNamespace target)
+    {
+        const int MaxLines = 4096;
+        const string Unconnected = "07";
+        var sockets = new List<(IPEndPoint, long)>();
+        foreach (var list in Open(target, "udp"))
+        {
+            using (list)
+            {
+                for (var count = 0; count < MaxLines && list.ReadLine() is { } line; count++)
+                {
+                    if (line.Split([' ', ':'], StringSplitOptions.RemoveEmptyEntries) is [_, _, var port, _, _, Unconnected, _, var unread, ..])
+                        sockets.Add((new IPEndPoint(ParseAddress(line), Convert.ToUInt16(port, 16)), Convert.ToInt64(unread, 16)));
+                }
+            }
+        }
+        return sockets;
+    }
+
+    /// <remarks>An open file stays bound to the namespace that it was opened in, so it can be read from outside.</remarks>
+    private static StreamReader[] Open(NetworkNamespace target, string protocol) => target.Run(() =>
+        new[] { protocol, $"{protocol}6" }.Select(name => $"/proc/thread-self/net/{name}").Where(File.Exists).Select(path => new StreamReader(path)).ToArray());
+
     private static IPAddress ParseAddress(string line) => new(line.Split(':')[1].Trim().Chunk(8)
         .SelectMany(word => BitConverter.GetBytes(uint.Parse(word, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture))).ToArray());
 

@@ -16,6 +16,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} can't attach pods."
           runbook_url: docs/operate/troubleshooting.md#a-node-is-not-ready
+      - alert: FabricConnectionsFailing
+        expr: sum by (cause, explanation, source_namespace, source_workload) (fabric_workloads_failing) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Connections that used to work fail ({{ $labels.cause }}). kubectl get events -A --field-selector reason=ConnectionsFailing says why."
+          runbook_url: docs/guides/connection-events.md
       - alert: FabricOpenVSwitchDown
         expr: fabric_switch_connected == 0
         for: 2m

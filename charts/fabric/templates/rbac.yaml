@@ -32,7 +32,7 @@ rules:
   - apiGroups: [""]
     resources: [pods/status]
     verbs: [patch]
-  # The workloads' selectors and pod templates, only while fabric what-if evaluates a change.
+  # The workloads' selectors and pod templates, while fabric what-if evaluates a change, or connections fail.
   - apiGroups: [apps]
     resources: [deployments, statefulsets, daemonsets]
     verbs: [list]
@@ -77,7 +77,7 @@ rules:
   - apiGroups: [networking.k8s.io]
     resources: [servicecidrs]
     verbs: [list, watch]
-  # Why a pod could not be attached, and what is wrong with a policy; a repeat reads the event and counts it up.
+  # Why a pod could not be attached or its connections fail, and what is wrong with a policy; a repeat reads the event and counts it up.
   - apiGroups: [""]
     resources: [events]
     verbs: [create, get, patch]

@@ -30,6 +30,9 @@ public sealed record AdminRoute(string Path, Func<AdminRequest, Task> Handle, pa
     /// <summary>Whether it changes nothing, although its method is not GET.</summary>
     public bool IsDryRun { get; init; }
 
+    /// <summary>Whether it sends packets in a pod's name. Other agents may request it, and clients with read-only access may not.</summary>
+    public bool SendsTraffic { get; init; }
+
     /// <summary>Whether the handler rejects unknown parameters itself.</summary>
     public bool ChecksParameters { get; init; }
 

@@ -41,7 +41,7 @@ public sealed class AdminServer(IEnumerable<IAdminRoutes> sources, NodeReader re
     {
         var (path, isGet) = (context.Request.Path.Value ?? "", HttpMethods.IsGet(context.Request.Method));
         var routes = Routes[isGet ? RemoteRequestHandler.Parse(path)?.Path ?? path : path];
-        return routes.All(route => isGet ? !route.IsSubscription : route.IsDryRun)
+        return routes.All(route => isGet ? !route.IsSubscription && !route.SendsTraffic : route.IsDryRun)
             ? HandleAsync(context)
             : RefuseAsync(context, new AdminException(403, "your access is read-only: this needs the right to exec into an agent's pod"));
     }

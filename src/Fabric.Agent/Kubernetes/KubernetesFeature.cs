@@ -27,7 +27,7 @@ internal static class KubernetesFeature
         .AddSingleton<NetworkObjectKinds>(s => () => [NetworkObjectWatch.Of(s, NetworkObject.Resource, KubernetesNetworkObjects.Read)])
         .AddPart<NetworkAdmission>().AddSingleton<IAddStep>(s => s.GetRequiredService<NetworkAdmission>())
         .AddSingleton(s => s.GetRequiredService<KubernetesLink>().AnnotationReader)
-        .AddSingleton(s => s.GetRequiredService<KubernetesLink>().CallObserver)
+        .AddSingleton<IPodCallObserver>(s => s.GetRequiredService<KubernetesLink>().Events)
         .AddSingleton(s => s.GetRequiredService<KubernetesLink>().OwnNode)
         .AddSingleton(s => s.GetRequiredService<KubernetesLink>().Pods)
         .AddSingleton(s => s.Create<ServiceWatches>(s.GetLogger<ServiceWatches>()))

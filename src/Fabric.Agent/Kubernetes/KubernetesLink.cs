@@ -66,7 +66,7 @@ public sealed class KubernetesLink : IKubernetesLink, IAgentPart
     public void Report(PodRef pod, string reason, string message) => _events.Report(pod, reason, message);
 
     /// <summary>Reports failed CNI calls as Events on pods. It must receive the outcome of each ADD and DEL.</summary>
-    public IPodCallObserver CallObserver => _events;
+    public PodEvents Events => _events;
 
     public string? Fault => _ownNode.Fault;
 

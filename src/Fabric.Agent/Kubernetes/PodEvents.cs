@@ -41,6 +41,9 @@ public sealed class PodEvents(IKubernetesApi api, NodeName node, WorkQueues queu
     private volatile bool _queuesSuccesses;
     private string? _fault;
 
+    /// <summary>Raised on the event loop with the error of each ADD that is reported as an Event.</summary>
+    public event Action<PodRef, string>? AttachFailed;
+
     /// <inheritdoc/>
     public void Answered(PodCall call)
     {
@@ -77,8 +80,11 @@ public sealed class PodEvents(IKubernetesApi api, NodeName node, WorkQueues queu
             _queuesSuccesses = true;
             while (_calls.Reader.TryRead(out var call))
             {
-                if (_failures.Evaluate(call, Now()) is var (reason, message))
-                    Report(call.Pod, reason, $"{message}; fabric events --correlation {call.Correlation} shows the details");
+                if (_failures.Evaluate(call, Now()) is not var (reason, message))
+                    continue;
+                Report(call.Pod, reason, $"{message}; fabric events --correlation {call.Correlation} shows the details");
+                if (call.IsAdd)
+                    AttachFailed?.Invoke(call.Pod, call.Message);
             }
             _queuesSuccesses = _failures.HasFailures;
         }

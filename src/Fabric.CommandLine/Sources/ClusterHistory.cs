@@ -26,7 +26,7 @@ public sealed class ClusterHistory : IDisposable
     private readonly Dictionary<NodeName, MemberEntry> _currentMembers;
     private readonly Lazy<DirectoryInfo> _folder = new(() => Directory.CreateTempSubdirectory("fabric-archive-"));
     private readonly ConcurrentDictionary<(NodeName Node, bool HasAgentFailed), Lazy<Task<RestoredNode?>>> _restored = [];
-    private readonly ConcurrentDictionary<NodeName, string> _missingNodes = [];
+    private readonly ConcurrentDictionary<NodeName, MissingHistory> _missingNodes = [];
     private readonly IHistoryArchive? _archive;
     private volatile string? _archiveError;
 
@@ -39,14 +39,15 @@ public sealed class ClusterHistory : IDisposable
     public MembersResult Members { get; }
 
     /// <summary>The requested nodes whose history is missing, each with the reason.</summary>
-    public IReadOnlyDictionary<NodeName, string> MissingNodes => _missingNodes;
+    public IReadOnlyDictionary<NodeName, MissingHistory> MissingNodes => _missingNodes;
 
     /// <summary>A warning for each requested node whose history is missing, and for an unreachable archive.</summary>
-    public IEnumerable<string> Gaps =>
+    public IEnumerable<MissingHistory> Gaps =>
     [
-        .. _missingNodes.OrderBy(node => node.Key).Take(MaxGaps).Select(node => $"the history of node {node.Key} is missing: {node.Value}"),
+        .. _missingNodes.OrderBy(node => node.Key).Take(MaxGaps)
+            .Select(node => node.Value with { Text = $"the history of node {node.Key} is missing: {node.Value}" }),
         .. new[] { _missingNodes.Count > MaxGaps ? $"the history of {_missingNodes.Count - MaxGaps} more nodes is missing" : null, _archiveError }
-            .OfType<string>(),
+            .OfType<string>().Select(text => new MissingHistory(text)),
     ];
 
     /// <exception cref="CommandException">The agent does not answer.</exception>
@@ -64,7 +65,7 @@ public sealed class ClusterHistory : IDisposable
         var stopped = _currentMembers.Keys.Except(NodeQuery.ActiveNodes(Members)).ToList();
         var archived = (await NodeQuery.ForEachAsync(stopped, DescribeAsync, _cancellation)).OfType<ArchivedNode>().Select(node => node.Name).ToList();
         foreach (var node in stopped.Except(archived))
-            _missingNodes[node] = $"its agent has been down since {Rfc3339TimeConverter.Text(_currentMembers[node].Since)}";
+            _missingNodes[node] = new($"its agent has been down since {Rfc3339TimeConverter.Text(_currentMembers[node].Since)}");
         return [.. NodeQuery.ActiveNodes(Members).Concat(archived).Concat(deleted.Select(node => node.Name)).Order()];
     }
 
@@ -78,7 +79,8 @@ public sealed class ClusterHistory : IDisposable
             // The archive may have only a node's new installation.
             if (archived.Contains(former.Node) && !(IsMember(former.Node) && (await DescribeAsync(former.Node))?.From >= former.Since))
                 continue;
-            _missingNodes[former.Node] = $"it {(IsMember(former.Node) ? "was reinstalled" : "left the cluster")} at {Rfc3339TimeConverter.Text(former.Since)}";
+            var change = IsMember(former.Node) ? "was reinstalled" : "left the cluster";
+            _missingNodes[former.Node] = new($"it {change} at {Rfc3339TimeConverter.Text(former.Since)}", To: former.Since);
         }
 
         var deleted = await NodeQuery.ForEachAsync(archived.Where(node => !IsMember(node)), DescribeAsync, _cancellation);
@@ -126,8 +128,8 @@ public sealed class ClusterHistory : IDisposable
             return null;
         if (localStart is { } first && first < end && end - archived.To > s_maxLag)
         {
-            _missingNodes[node] =
-                $"its local history begins at {Rfc3339TimeConverter.Text(first)}, and the archive lags. Use --until to query an earlier period";
+            _missingNodes[node] = new(
+                $"its local history begins at {Rfc3339TimeConverter.Text(first)}, and the archive lags. Use --until to query an earlier period", To: first);
             return null;
         }
         try
@@ -138,11 +140,11 @@ public sealed class ClusterHistory : IDisposable
             var last = restored.Periods[^1].To;
             if (last >= end)
                 return restored;
-            return restored with { EndsAt = last, Gaps = restored.Gaps.Add($"its history ends at {Rfc3339TimeConverter.Text(last)}") };
+            return restored with { EndsAt = last, Gaps = restored.Gaps.Add(new($"its history ends at {Rfc3339TimeConverter.Text(last)}", last, last)) };
         }
         catch (Exception e) when (e is HistoryException or JournalException)
         {
-            _missingNodes[node] = e.Message;
+            _missingNodes[node] = new(e.Message);
             return null;
         }
     }

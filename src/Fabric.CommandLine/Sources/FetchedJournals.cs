@@ -69,7 +69,7 @@ public static class FetchedJournals
         }
     }
 
-    public static void ReportGaps(IEnumerable<string> gaps, NodeName? node = null)
+    public static void ReportGaps(IEnumerable<MissingHistory> gaps, NodeName? node = null)
     {
         foreach (var gap in gaps)
             ProgressLine.WriteMessage(node is null ? $"fabric: {gap}" : $"fabric: node {node}: {gap}");

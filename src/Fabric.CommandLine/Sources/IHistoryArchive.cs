@@ -49,8 +49,7 @@ public sealed record ArchivedNode(NodeName Name, DateTimeOffset From, DateTimeOf
 
 /// <summary>A node's files, restored from the archive.</summary>
 /// <param name="Periods">Oldest first. There are several after a reinstallation or a gap.</param>
-/// <param name="Gaps">A description of each missing interval.</param>
-public sealed record RestoredNode(NodeName Node, ImmutableArray<RestoredPeriod> Periods, ImmutableArray<string> Gaps)
+public sealed record RestoredNode(NodeName Node, ImmutableArray<RestoredPeriod> Periods, ImmutableArray<MissingHistory> Gaps)
 {
     /// <summary>The last period's journal. Its folder also holds the flow records of all periods.</summary>
     public string Journal => Periods[^1].Journal;
@@ -59,9 +58,16 @@ public sealed record RestoredNode(NodeName Node, ImmutableArray<RestoredPeriod> 
     public DateTimeOffset? EndsAt { get; init; }
 
     /// <summary>The gaps for a query that reads only <see cref="Journal"/>.</summary>
-    public IEnumerable<string> JournalGaps => Periods is not [.., var earlier, var last] ? Gaps : Gaps.Add(
+    public IEnumerable<MissingHistory> JournalGaps => Periods is not [.., var earlier, var last] ? Gaps : Gaps.Add(new(
         $"its journal begins again at {Rfc3339TimeConverter.Text(last.From)}. For earlier history, query "
-        + $"{Rfc3339TimeConverter.Text(earlier.To.AddMilliseconds(-1))} or earlier, with --until or --at");
+        + $"{Rfc3339TimeConverter.Text(earlier.To.AddMilliseconds(-1))} or earlier, with --until or --at", To: last.From));
+}
+
+/// <summary>A warning about history that is missing.</summary>
+/// <param name="From">Null if the gap has no known beginning; the same for its end.</param>
+public sealed record MissingHistory(string Text, DateTimeOffset? From = null, DateTimeOffset? To = null)
+{
+    public override string ToString() => Text;
 }
 
 /// <summary>A contiguous part of a node's history.</summary>

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
 
 namespace Fabric.Kubernetes;
 
@@ -11,10 +12,25 @@ public sealed record PodObject(ObjectMeta Metadata, PodSpec? Spec = null, PodSta
 
 public sealed record PodSpec(
     string? NodeName = null, bool? HostNetwork = null, ImmutableArray<PodContainer>? Containers = null, ImmutableArray<PodContainer>? InitContainers = null,
-    string? DnsPolicy = null, string? RuntimeClassName = null, string? ServiceAccountName = null);
+    string? DnsPolicy = null, string? RuntimeClassName = null, string? ServiceAccountName = null, ImmutableArray<HostAlias>? HostAliases = null,
+    PodDnsConfig? DnsConfig = null);
+
+public sealed record HostAlias(string? Ip = null, ImmutableArray<string>? Hostnames = null);
+
+public sealed record PodDnsConfig(
+    ImmutableArray<string>? Nameservers = null, ImmutableArray<string>? Searches = null, ImmutableArray<NamedValue>? Options = null);
+
+public sealed record NamedValue(string? Name = null, string? Value = null);
 
 /// <param name="RestartPolicy"><c>Always</c> makes an init container a sidecar.</param>
-public sealed record PodContainer(string? RestartPolicy = null, ImmutableArray<PodPort>? Ports = null);
+public sealed record PodContainer(string? RestartPolicy = null, ImmutableArray<PodPort>? Ports = null, string? Name = null,
+    ContainerProbe? ReadinessProbe = null, ProxyVariables? Env = null);
+
+/// <summary>Both are null for a probe that runs a command or uses gRPC.</summary>
+public sealed record ContainerProbe(ProbeTarget? HttpGet = null, ProbeTarget? TcpSocket = null);
+
+/// <param name="Port">A number or a name.</param>
+public sealed record ProbeTarget([property: JsonConverter(typeof(IntOrStringConverter))] string? Port = null, string? Path = null);
 
 /// <param name="Protocol">TCP, UDP or SCTP; null: TCP.</param>
 public sealed record PodPort(int? ContainerPort = null, string? Name = null, string? Protocol = null, int? HostPort = null, string? HostIP = null);

@@ -7,7 +7,7 @@ internal static partial class NftLibrary
 {
     private const string Name = "libnftables.so.1";
 
-    public const uint OutputJson = 1 << 4;
+    public const uint OutputHandles = 1 << 3, OutputJson = 1 << 4, OutputStateless = 1 << 2;
 
     [LibraryImport(Name, EntryPoint = "nft_ctx_new")]
     public static partial nint NewContext(uint flags);

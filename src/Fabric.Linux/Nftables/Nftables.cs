@@ -74,6 +74,19 @@ public sealed class Nftables : IDisposable
     /// <exception cref="NftablesException">One was refused.</exception>
     public string RunJson(string commands) => Run("run nft commands", commands, NftLibrary.OutputJson, dryRun: false);
 
+    /// <summary>Returns a rule as nft prints it, without its counters.</summary>
+    /// <returns>Null if the chain has no such rule, or if a name is not one that nft can parse.</returns>
+    /// <exception cref="NftablesException">There is no such chain.</exception>
+    public string? FindRule(string family, string table, string chain, long handle)
+    {
+        if (!$"{family}{table}{chain}".All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '-' or '_' or '.'))
+            return null;
+        var suffix = string.Create(System.Globalization.CultureInfo.InvariantCulture, $" # handle {handle}");
+        var listing = Run("list a chain", $"list chain {family} {table} {chain}", NftLibrary.OutputHandles | NftLibrary.OutputStateless, dryRun: false);
+        var rules = listing.Split('\n').Where(line => line.StartsWith("\t\t", StringComparison.Ordinal));
+        return rules.FirstOrDefault(rule => rule.EndsWith(suffix, StringComparison.Ordinal))?[..^suffix.Length].Trim();
+    }
+
     /// <summary>Checks commands, as far as possible without changing anything.</summary>
     /// <exception cref="NftablesException">One would be refused.</exception>
     public void Check(string commands) => Run("check nft commands", commands, 0, dryRun: true);

@@ -68,6 +68,21 @@ public sealed partial class RouteNetlink
         return isLearned ? route! with { MtuBytes = LookUp(destination, source, fibMatch: true).Route?.MtuBytes } : route;
     }
 
+    /// <summary>Returns the entry of a routing table that a packet of this host matches, as <c>ip route get fibmatch</c> does.</summary>
+    /// <returns>Null if there is none, or if a route or a rule rejects the packet.</returns>
+    public Route? FindRouteEntry(IPAddress destination)
+    {
+        try
+        {
+            return LookUp(destination, null, fibMatch: true).Route;
+        }
+        catch (NetlinkException exception) when (exception.Errno is Errno.Invalid or Errno.AccessDenied)
+        {
+            // These are the errors of "blackhole" and "prohibit".
+            return null;
+        }
+    }
+
     /// <summary>Adds or replaces a neighbour entry.</summary>
     public void ReplaceNeighbour(Neighbour neighbour) => Request(
         NeighbourMessage.New, NetlinkBatch.Create | NetlinkBatch.Replace, $"replace {Describe(neighbour)}",

@@ -32,7 +32,7 @@ internal sealed class ClusterJournals(UiRequest request) : IJournalProvider
         var journals = await NodeQuery.ForEachAsync(
             nodes, async node => NodeJournal.AssignTimeRanges(await ReadAsync(node, [.. byNode[node]])), cancellationToken);
         foreach (var (node, reason) in history.MissingNodes)
-            missing.TryAdd(node, reason);
+            missing.TryAdd(node, reason.Text);
         return new CurrentJournals([.. journals.SelectMany(perNode => perNode).OrderBy(journal => journal.Node)], missing.ToImmutableSortedDictionary());
 
         async Task<List<NodeJournal>> ReadAsync(NodeName node, List<NodeJournal> old)

@@ -55,9 +55,7 @@ public abstract class View : ComponentBase, IDisposable
     {
     }
 
-    private void Reload() => _ = InvokeAsync(ReloadAsync);
-
-    private async Task ReloadAsync()
+    protected async Task ReloadAsync()
     {
         _loading?.Cancel();
         using var loading = _loading = new CancellationTokenSource();
@@ -85,4 +83,6 @@ public abstract class View : ComponentBase, IDisposable
         }
         StateHasChanged();
     }
+
+    private void Reload() => _ = InvokeAsync(ReloadAsync);
 }

@@ -12,7 +12,8 @@ namespace Fabric.Ui.Why;
 /// <summary>One run of <c>fabric why</c> for a page. It survives the page's reloads, which happen whenever a journal grows.</summary>
 /// <param name="query">Null to diagnose all failures in the cluster.</param>
 /// <param name="at">Null for the newest moment.</param>
-internal sealed class PendingDiagnosis(JournalSource journals, ReachQuery? query, DateTimeOffset? at) : IDisposable
+/// <param name="probes">Whether to run the experiments of <c>--probe</c>. Such a run is never repeated by itself.</param>
+internal sealed class PendingDiagnosis(JournalSource journals, ReachQuery? query, DateTimeOffset? at, bool probes = false) : IDisposable
 {
     /// <summary>The minimum time from one run to the next, as a multiple of a run's duration. Runs then take at most a tenth of the agents' time.</summary>
     private const int PauseFactor = 10;
@@ -33,7 +34,7 @@ internal sealed class PendingDiagnosis(JournalSource journals, ReachQuery? query
 
     /// <summary>Whether this run can be reused. Only a completed diagnosis of the newest moment expires.</summary>
     public bool IsCurrent(ReachQuery? otherQuery, DateTimeOffset? moment) => IsFor(otherQuery, moment)
-        && (at is not null || !Completion.IsCompleted || Stopwatch.GetElapsedTime(_startedAt) < MaxAge / 2 + PauseFactor * _duration);
+        && (at is not null || probes || !Completion.IsCompleted || Stopwatch.GetElapsedTime(_startedAt) < MaxAge / 2 + PauseFactor * _duration);
 
     public void Dispose() => _stop.Cancel();
 
@@ -68,7 +69,8 @@ internal sealed class PendingDiagnosis(JournalSource journals, ReachQuery? query
             return await FailureSurvey.RunForClusterAsync(source);
         var question = new WhyQuestion(query.From, query.To, null, query.Protocol is { } name ? PacketDescription.ParseProtocol(name) : null,
             query.Protocol == ReachQuery.Ping ? null : query.Port);
-        var result = await ConnectionDiagnosis.DiagnoseAsync(source, query.From, query.To, ("default", false), question.Protocol, question.Port);
+        var result = await ConnectionDiagnosis.DiagnoseAsync(source, query.From, query.To, ("default", false), question.Protocol, question.Port,
+            probeUser: probes ? LocalUser.Name : null);
         return NextStep.AddTo(result, source, question);
     }
 

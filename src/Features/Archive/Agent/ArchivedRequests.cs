@@ -60,7 +60,7 @@ internal sealed class ArchivedRequests(ServerConnection server, TimeProvider tim
         var requests = RequestReader.Read(TrafficFile.PathForJournal(restored.Journal), restored.Node, query, now, _ => false, dns: null, cancellationToken);
         // Only the query's period is restored, so a late first record may just mean that the node was idle. The segments show when its history begins.
         var archivedSince = restored.Periods[0].From;
-        return requests with { Since = archivedSince > query.Since ? archivedSince : query.Since, Fault = restored.Gaps.FirstOrDefault() };
+        return requests with { Since = archivedSince > query.Since ? archivedSince : query.Since, Fault = restored.Gaps.FirstOrDefault()?.Text };
     }
 
     /// <returns>None if the archive has no readable flow records of the node.</returns>

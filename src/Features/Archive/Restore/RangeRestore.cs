@@ -31,19 +31,19 @@ public sealed class RangeRestore(ISegmentSource source, HistoryRange range)
     {
         for (var attempt = 0; attempt < MaxAttempts; attempt++)
         {
-            var (all, gaps) = ((await ListAsync(node, cancellationToken)).Segments, new List<string>());
+            var (all, gaps) = ((await ListAsync(node, cancellationToken)).Segments, new List<MissingHistory>());
             var chosen = Reserve(all);
             if (chosen.Count < all.Length)
-                gaps.Add($"its history before {Text(all[^(chosen.Count + 1)].Id.To)} exceeds the query limit of {MaxBytes >> 20} MiB: narrow the time range");
+                gaps.Add(Before(all[^(chosen.Count + 1)].Id.To, $"exceeds the query limit of {MaxBytes >> 20} MiB: narrow the time range"));
             // Series is when the node's unbroken sequence of segments began, so a later first segment means that earlier ones are gone.
             else if (all is [{ Id: var first }, ..] && first.From > range.Since && first.From > first.Series)
-                gaps.Add($"its history before {Text(first.From)} is no longer kept");
+                gaps.Add(Before(first.From, "is no longer kept"));
             using var restore = new NodeRestore(Path.Combine(folder, $"{attempt}"), range.OnlyFile is { } file ? new HashSet<string> { file } : NodeRestore.AllFiles);
             if (await TryAddSegmentsAsync(restore, chosen, gaps, cancellationToken))
             {
                 return restore.Finish(range.Until).FindAll(period => !(period.To <= range.Since)) is [_, ..] periods
                     ? new RestoredNode(node, [.. periods], [.. gaps.Distinct()])
-                    : throw new HistoryException(gaps.FirstOrDefault() ?? "the history server has no data for that time");
+                    : throw new HistoryException(gaps.FirstOrDefault()?.Text ?? "the history server has no data for that time");
             }
             Interlocked.Add(ref _usedBytes, -chosen.Sum(segment => segment.SizeBytes));
         }
@@ -51,6 +51,11 @@ public sealed class RangeRestore(ISegmentSource source, HistoryRange range)
     }
 
     private static string Text(DateTimeOffset time) => Rfc3339TimeConverter.Text(time);
+
+    private static MissingHistory Before(DateTimeOffset end, string reason) => new($"its history before {Text(end)} {reason}", To: end);
+
+    private static MissingHistory Damaged(string file, DateTimeOffset hour) =>
+        new($"its {file} was damaged in the hour from {Text(hour)}", hour, hour.AddHours(1));
 
     /// <summary>Selects the segments of the newest hours that fit the size limit, and counts them against it.</summary>
     private List<StoredSegment> Reserve(ImmutableArray<StoredSegment> segments)
@@ -70,7 +75,8 @@ public sealed class RangeRestore(ISegmentSource source, HistoryRange range)
     }
 
     /// <returns>False if a segment was merged into another meanwhile.</returns>
-    private async Task<bool> TryAddSegmentsAsync(NodeRestore restore, List<StoredSegment> segments, List<string> gaps, CancellationToken cancellationToken)
+    private async Task<bool> TryAddSegmentsAsync(
+        NodeRestore restore, List<StoredSegment> segments, List<MissingHistory> gaps, CancellationToken cancellationToken)
     {
         var (coveredUntil, reason) = (segments.FirstOrDefault()?.Id.From, (string?)null);
         foreach (var (id, _) in segments.Where(stored => restore.Accepts(stored.Id)))
@@ -85,7 +91,7 @@ public sealed class RangeRestore(ISegmentSource source, HistoryRange range)
             var isReinstalled = restore.LastHeader is { } previous && previous.Identity.Uid != segment.Header.Identity.Uid;
             AddGap(id.From, reason ?? (isReinstalled ? "it was reinstalled" : null));
             if (range.Overlaps(id.From, id.To))
-                gaps.AddRange(segment.Header.Unreadable.Select(file => $"its {file} was damaged in the hour from {Text(SegmentId.HourOf(id.From))}"));
+                gaps.AddRange(segment.Header.Unreadable.Select(file => Damaged(file, SegmentId.HourOf(id.From))));
             restore.Add(segment);
             (coveredUntil, reason) = (id.To, null);
         }
@@ -96,7 +102,7 @@ public sealed class RangeRestore(ISegmentSource source, HistoryRange range)
         void AddGap(DateTimeOffset end, string? cause)
         {
             if (coveredUntil is { } start && start < end && range.Overlaps(start, end))
-                gaps.Add($"its history from {Text(start)} to {Text(end)} is missing{(cause is null ? "" : $": {cause}")}");
+                gaps.Add(new($"its history from {Text(start)} to {Text(end)} is missing{(cause is null ? "" : $": {cause}")}", start, end));
         }
     }
 }

@@ -20,7 +20,7 @@ internal sealed class SocketAccess(string adminSocket, Dictionary<NodeName, stri
     }
 
     public Task<string> ReadUserAsync(CancellationToken cancellationToken) =>
-        Task.FromResult(Environment.GetEnvironmentVariable("SUDO_USER") is { Length: > 0 } user ? user : Environment.UserName);
+        Task.FromResult(LocalUser.Name);
 
     public IAsyncEnumerable<PlannedCapture> FollowPlansAsync(CaptureQuery query, CancellationToken cancellationToken) =>
         PlanFollower.FollowAsync(adminSocket, query, time, cancellationToken);

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Fabric.Actors;
 using Fabric.Agent.Base;
 using Fabric.Agent.Endpoints;
@@ -24,11 +25,8 @@ internal sealed class EvidenceRecorder(Func<CancellationToken, Task<FeatureJourn
     private readonly WorkQueue _queue = queues.Create(new WorkQueueOptions("evidence") { Problem = Problem, MaxBackoff = TimeSpan.FromSeconds(10) }, log);
     private readonly Dictionary<string, NodeFault> _activeFaults = [];
     private readonly List<NodeFault> _faults = [];
-    private readonly List<ObjectChange> _changes = [];
-    private readonly List<ListenerScan> _scans = [];
-    private readonly List<NetworkError> _errors = [];
-    private readonly List<RouteScan> _routes = [];
     private readonly List<LagRecord> _lags = [];
+    private readonly List<object> _observations = [];
     private FeatureJournalWriter? _journal;
     private RouteConflictRecord? _conflicts;
     private string? _error;
@@ -46,18 +44,15 @@ internal sealed class EvidenceRecorder(Func<CancellationToken, Task<FeatureJourn
 
     public AgentStatus AddTo(AgentStatus status) => status.WithConditions(_error is null ? null : $"{Problem}: {_error}");
 
-    public void Add(ObjectChange change) => Enqueue(_changes, change);
-
-    public void Add(ListenerScan scan) => Enqueue(_scans, scan);
-
-    public void Add(RouteScan route) => Enqueue(_routes, route);
+    /// <param name="observation">An element of one of the lists of <see cref="EvidenceRecorded"/>.</param>
+    public void Add(object observation) => Enqueue(_observations, observation);
 
     public void Add(LagRecord lag) => Enqueue(_lags, lag);
 
     public void Add(IReadOnlyCollection<NetworkError> errors)
     {
         foreach (var error in errors)
-            Enqueue(_errors, error);
+            Add(error);
     }
 
     public void Set(string key, NodeFault? fault)
@@ -104,6 +99,17 @@ internal sealed class EvidenceRecorder(Func<CancellationToken, Task<FeatureJourn
 
     public Task FlushAsync() => _queue.FlushAsync();
 
+    /// <returns>Null once the record is in the journal; otherwise why it is not.</returns>
+    public async Task<string?> WriteAsync(ProbeRecord probe)
+    {
+        if (_error is not null)
+            return _error;
+        _observations.Add(probe);
+        ScheduleWrite();
+        await FlushAsync();
+        return _observations.Remove(probe) ? _error ?? "the journal is busy" : null;
+    }
+
     private async ValueTask<WorkResult> WriteAsync()
     {
         if (!_isDirty)
@@ -114,6 +120,10 @@ internal sealed class EvidenceRecorder(Func<CancellationToken, Task<FeatureJourn
         return WorkResult.FailedIf(_error) with { Pause = s_batchInterval };
     }
 
+    private static ImmutableArray<T>? OrNull<T>(IEnumerable<T> values) => values.ToImmutableArray() is { IsEmpty: false } array ? array : null;
+
+    private ImmutableArray<T>? Pending<T>() => OrNull(_observations.OfType<T>());
+
     private void Enqueue<T>(List<T> pending, T observation)
     {
         if (pending.Count < MaxPending)
@@ -123,20 +133,22 @@ internal sealed class EvidenceRecorder(Func<CancellationToken, Task<FeatureJourn
 
     private IEnumerable<IEvent> PendingEvents(EvidenceState recorded)
     {
-        if (_faults.Count + _changes.Count + _scans.Count + _errors.Count + _routes.Count + _lags.Count > 0)
+        if (_faults.Count + _lags.Count + _observations.Count > 0)
         {
+            var count = _observations.Count;
+            var isBridgeDrop = _observations.OfType<NetworkError>().ToLookup(error =>
+                error.Kind is NetworkErrorKind.Multicast or NetworkErrorKind.ForeignSource);
             var written = EvidenceRecorded.Empty with
             {
-                Faults = [.. _faults], Changes = [.. _changes], Scans = [.. _scans], Errors = _errors.Count == 0 ? null : [.. _errors],
-                Routes = _routes.Count == 0 ? null : [.. _routes], Lags = _lags.Count == 0 ? null : [.. _lags],
+                Faults = [.. _faults], Lags = OrNull(_lags), Changes = Pending<ObjectChange>() ?? [], Scans = Pending<ListenerScan>() ?? [],
+                Errors = OrNull(isBridgeDrop[false]), BridgeDrops = OrNull(isBridgeDrop[true]), Routes = Pending<RouteScan>(),
+                HostChanges = Pending<HostChange>(), PathLosses = Pending<PathLoss>(), FirewallDrops = Pending<FirewallDrop>(),
+                RefusedPods = Pending<RefusedPod>(), Probes = Pending<ProbeRecord>(),
             };
             yield return written;
             _faults.RemoveRange(0, written.Faults.Length);
-            _changes.RemoveRange(0, written.Changes.Length);
-            _scans.RemoveRange(0, written.Scans.Length);
-            _errors.RemoveRange(0, written.Errors?.Length ?? 0);
-            _routes.RemoveRange(0, written.Routes?.Length ?? 0);
             _lags.RemoveRange(0, written.Lags?.Length ?? 0);
+            _observations.RemoveRange(0, Math.Min(count, _observations.Count));
         }
         if (_conflicts is { } conflicts && !conflicts.Ranges.SequenceEqual(recorded.RouteConflicts?.Ranges ?? []))
             yield return EvidenceRecorded.Empty with { RouteConflicts = conflicts };

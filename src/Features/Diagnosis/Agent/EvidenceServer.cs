@@ -3,21 +3,15 @@ using Fabric.Agent.Endpoints;
 using Fabric.FlowRecords;
 using Fabric.FlowRecords.Agent;
 using Fabric.History;
-using Fabric.Kubernetes;
-using Fabric.Kubernetes.Pods;
-using Fabric.Messages;
 
 namespace Fabric.Diagnosis.Agent;
 
 /// <summary>The admin routes that serve this node's evidence: the recorded facts from which <c>fabric why</c> diagnoses connections.</summary>
 /// <param name="traffic">Null if flow records are off.</param>
-/// <param name="api">Null without Kubernetes.</param>
 internal sealed class EvidenceServer(
-    NodeReader reader, EventLoop loop, EvidenceRecorder recorder, ListenerScanner scanner, RouteScanner routes, TimeProvider time,
-    ITrafficFile? traffic = null, IKubernetesApi? api = null) : IAdminRoutes
+    NodeReader reader, EventLoop loop, EvidenceRecorder recorder, ListenerScanner scanner, RouteScanner routes, BridgeDropMonitor drops,
+    TimeProvider time, ITrafficFile? traffic = null) : IAdminRoutes
 {
-    private const int PageSize = 500;
-
     private const string UnstoredGap = "its newest connections are not stored yet, because Open vSwitch or conntrack answers slowly";
 
     /// <summary>Half of what a client waits. A hung Open vSwitch blocks the flow records, and that is when the other evidence matters.</summary>
@@ -33,7 +27,7 @@ internal sealed class EvidenceServer(
     [
         Serve(EvidenceRoutes.Pods, null), Serve(EvidenceRoutes.Name, null), Serve(EvidenceRoutes.Service, recorder.FlushAsync),
         Serve(EvidenceRoutes.Node, FlushAllAsync), Serve(EvidenceRoutes.Attempts, FlushAllAsync), Serve(EvidenceRoutes.Addresses, null),
-        Serve(EvidenceRoutes.Contacts, FlushAllAsync), Serve(EvidenceRoutes.Prefixes, null), new(EvidenceRoutes.CurrentPodsPath, ListPodsAsync, "namespace"),
+        Serve(EvidenceRoutes.Contacts, FlushAllAsync), Serve(EvidenceRoutes.Prefixes, null),
     ];
 
     /// <param name="flush">Flushes buffered evidence to disk.</param>
@@ -49,8 +43,10 @@ internal sealed class EvidenceServer(
             var result = await Task.Run(() => route.ReadAsync(reader.JournalPath, query, request.Aborted), request.Aborted);
             if (result is NodeAttempts { Failure: { } failure })
                 traffic?.Report(failure);
-            if (isBehind && result is NodeAttempts attempts && attempts with { Gaps = attempts.Gaps.Add(UnstoredGap) } is T withGap)
+            if (isBehind && result is NodeAttempts attempts && attempts with { Gaps = attempts.Gaps.Add(EvidenceGap.Always(UnstoredGap)) } is T withGap)
                 result = withGap;
+            if (result is NodeAnswer answer && answer with { Now = time.GetUtcNow() } is T dated)
+                result = dated;
             await request.WriteAsync(result, route.Json);
         }
         catch (TrafficFilterException e)
@@ -70,6 +66,7 @@ internal sealed class EvidenceServer(
     private async Task FlushAllAsync()
     {
         await FlushTrafficAsync();
+        drops.Flush(isQuery: true);
         scanner.AddHost();
         await scanner.FlushAsync();
         await routes.FlushAsync();
@@ -89,34 +86,5 @@ internal sealed class EvidenceServer(
         {
             _overdueFlush = flush;
         }
-    }
-
-    private async Task ListPodsAsync(AdminRequest request)
-    {
-        if (request["namespace"] is not { } ns || !ns.All(letter => char.IsAsciiLetterOrDigit(letter) || letter == '-'))
-            throw new AdminException(400, "namespace must be a valid namespace name", "namespace", request["namespace"]);
-        try
-        {
-            var pods = await loop.RunAsync(() => ReadPodsAsync(ns, request.Aborted));
-            await request.WriteAsync(new PodList([.. pods]), EvidenceResultJson.Default.PodList);
-        }
-        catch (KubernetesException e)
-        {
-            throw new AdminException(503, e.Message);
-        }
-    }
-
-    private async Task<List<ConnectionEnd>> ReadPodsAsync(string ns, CancellationToken cancellationToken)
-    {
-        var pods = new List<ConnectionEnd>();
-        await foreach (var pod in api?.ListAllAsync(PodObject.Resource, new ObjectQuery(ns), PageSize, cancellationToken) ?? AsyncEnumerable.Empty<PodObject>())
-        {
-            if (PodInfoReader.IsTerminated(pod))
-                continue;
-            var addresses = (pod.Status?.PodIPs ?? []).Select(ip => IpAddress.ParseOrNull(ip.Ip));
-            pods.Add(new ConnectionEnd(NodeName.TryParse(pod.Spec?.NodeName, null, out var node) ? node : null, $"{ObjectKey.Of(pod)}",
-                [.. addresses.OfType<IpAddress>()], Period.Since(pod.Metadata.CreationTimestamp ?? DateTimeOffset.MinValue)));
-        }
-        return pods;
     }
 }

@@ -36,6 +36,14 @@ internal sealed class ListenerScanner(Func<NodeState> state, EvidenceRecorder re
 
     public Task FlushAsync() => _queue.FlushAsync();
 
+    /// <returns>Null if the list is too long to record.</returns>
+    public static ImmutableArray<Listener>? ListenersOf(IEnumerable<IPEndPoint> sockets, IpAddress address)
+    {
+        var listeners = sockets.GroupBy(socket => socket.Port, socket => ScopeOf(socket.Address, address))
+            .Select(port => new Listener((ushort)port.Key, port.Min())).OrderBy(listener => listener.Port).ToImmutableArray();
+        return listeners.Length <= MaxListeners ? listeners : null;
+    }
+
     private async ValueTask<WorkResult> ScanPendingAsync()
     {
         _recent.RemoveAll(scan => (queues.Time.GetUtcNow() - scan.At).Duration() > s_refreshInterval);
@@ -68,11 +76,7 @@ internal sealed class ListenerScanner(Func<NodeState> state, EvidenceRecorder re
         try
         {
             using var netns = sandbox is null ? NetworkNamespace.Own : LinuxSandbox.Find(sandbox);
-            if (netns is null)
-                return null;
-            var listeners = ListeningPorts.ReadSockets(netns).GroupBy(socket => socket.Port, socket => ScopeOf(socket.Address, address))
-                .Select(port => new Listener((ushort)port.Key, port.Min())).OrderBy(listener => listener.Port).ToImmutableArray();
-            return listeners.Length <= MaxListeners ? listeners : null;
+            return netns is null ? null : ListenersOf(ListeningPorts.ReadSockets(netns), address);
         }
         catch (Exception e) when (e is SystemCallException or IOException or UnauthorizedAccessException)
         {

@@ -12,7 +12,7 @@ internal delegate Task<bool> Ping(IpAddress source, IpAddress target, int packet
 /// <summary>Tests the path that pods' packets take to a peer. The peer's kernel replies, so its agent need not run.</summary>
 internal sealed class PathProbe(Ping ping, TimeProvider time)
 {
-    private const int SmallBytes = 100;
+    private const int SmallBytes = 100, Retries = 4;
 
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(1), s_searchTimeout = TimeSpan.FromMilliseconds(300);
 
@@ -33,10 +33,11 @@ internal sealed class PathProbe(Ping ping, TimeProvider time)
         if (await PingAsync(mtu, s_timeout))
             return null;
         var (kind, detail) = await PingAsync(SmallBytes, s_timeout) ? (FaultKind.Mtu, await DescribeMtuAsync())
-            : await PingUnderlayAsync() ? (FaultKind.Overlay, $"Probes through {path} got no reply, but the node answered pings at {tunnel.Vteps[0]}")
+            : await PingUnderlayAsync() ? (FaultKind.Overlay, $"Probes through {path} got no reply, but pings to {tunnel.Vteps[0]} did")
             : (FaultKind.Underlay, $"Neither probes through {path} nor pings to {tunnel.Vteps[0]} got a reply");
-        // The path may have come up meanwhile.
-        return await PingAsync(mtu, s_timeout) ? null : new NodeFault(kind, startedAt, detail, peer, isV6);
+        // The path may have come up meanwhile, or lose only a share of its packets.
+        var retries = await Task.WhenAll(Enumerable.Range(0, Retries).Select(_ => PingAsync(mtu, s_timeout)));
+        return retries.Contains(true) ? null : new NodeFault(kind, startedAt, detail, peer, isV6);
 
         Cidr[] UsableCidrs(ImmutableArray<Cidr> cidrs) => [.. cidrs.Where(cidr => cidr.IsV6 == isV6 && cidr.Size > 2)];
 

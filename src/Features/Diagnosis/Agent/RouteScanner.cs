@@ -1,5 +1,6 @@
 using Fabric.Actors;
 using Fabric.Agent.Base;
+using Fabric.Entities;
 using Fabric.FlowRecords;
 using Fabric.FlowRecords.Agent;
 using Fabric.Linux;
@@ -10,8 +11,8 @@ using Fabric.Policy;
 
 namespace Fabric.Diagnosis.Agent;
 
-/// <summary>Reads the host's routes to the addresses outside the pod network that don't answer. Lives on the event loop.</summary>
-internal sealed class RouteScanner(EvidenceRecorder recorder, WorkQueues queues) : IAgentPart, ITrafficListener
+/// <summary>Reads the host's routes to the addresses outside the pod network, and to the nodes, that don't answer. Lives on the event loop.</summary>
+internal sealed class RouteScanner(Func<NodeState> state, EvidenceRecorder recorder, WorkQueues queues) : IAgentPart, ITrafficListener
 {
     private const int MaxTargets = 8, MaxRecent = 256;
 
@@ -29,6 +30,7 @@ internal sealed class RouteScanner(EvidenceRecorder recorder, WorkQueues queues)
                            where record.Flow is { Network: null, HasEndpoint: true, Target.Kind: not TrafficEndKind.Pod }
                                && record.Flow.Source.Node == record.Node
                            select record.Flow.Target.Address);
+        _pending.UnionWith(recorder.Active.PeerAddresses(state()));
         if (_pending.Count > 0)
             _queue.Add();
     }
@@ -58,10 +60,7 @@ internal sealed class RouteScanner(EvidenceRecorder recorder, WorkQueues queues)
         try
         {
             using var host = RouteNetlink.Open();
-            return [.. targets.Select(target => host.FindRoute(target.ToIPAddress()) is { } route && host.FindLink(route.LinkIndex) is { } link
-                ? new RouteScan(now, target, link.Name, route.Gateway is { } gateway ? IpAddress.From(gateway) : null,
-                    route.Source is { } source ? IpAddress.From(source) : null, IsLinkDown: !link.IsLowerUp, IsBridge: link.Kind == "bridge")
-                : new RouteScan(now, target))];
+            return [.. targets.Select(target => RouteReader.Read(host, target, now))];
         }
         catch (Exception e) when (e is NetlinkException or SystemCallException)
         {

@@ -16,7 +16,7 @@ internal sealed class FailurePeriods(ClientRoute route, DateTimeOffset endTime)
     {
         var (count, quiet) = (Attempt.CountDistinct(failures), end - failures[^1].Time);
         var meanGap = count < 2 ? TimeSpan.Zero : (failures[^1].Time - failures[0].Time) / (count - 1);
-        return quiet < OutcomeFindings.MaxGap
+        return quiet < Attempt.MaxGap
             && (isIntermittent ? quiet < meanGap * IntermittentGaps + Attempt.Tolerance : quiet < meanGap * OutageGaps);
     }
 
@@ -31,7 +31,8 @@ internal sealed class FailurePeriods(ClientRoute route, DateTimeOffset endTime)
     /// <summary>Separates a continuous outage from the sporadic losses before it.</summary>
     public List<Attempt>[] SplitAtLastSuccess(Leg? leg, List<Attempt> failures)
     {
-        var success = LastSuccessBefore(leg, failures[^1]);
+        // A TLS handshake has replies too, so a reply does not show that a connection was not reset or closed afterwards.
+        var success = failures[0].Outcome is TrafficOutcome.Reset or TrafficOutcome.Closed ? null : LastSuccessBefore(leg, failures[^1]);
         var hasRecovered = SuccessesOf(leg, failures[0]).Any(time => time > failures[^1].Time && time - failures[^1].Time < Attempt.Tolerance);
         return success > failures[0].Time + Attempt.Tolerance && failures[^1].Time - success > 2 * Attempt.Tolerance && !hasRecovered
             ? [failures.FindAll(failure => failure.Time < success), failures.FindAll(failure => failure.Time >= success)]
@@ -52,7 +53,7 @@ internal sealed class FailurePeriods(ClientRoute route, DateTimeOffset endTime)
             && IsRecurring(failures, IsIntermittent(leg, failures), endTime))
             return Period.Since(start);
         // The rules must allow the connection by now: otherwise a rule finding would already explain the denial.
-        var isOver = (end < endTime ? end : endTime) - last.Time > OutcomeFindings.MaxGap || end < last.Time
+        var isOver = (end < endTime ? end : endTime) - last.Time > Attempt.MaxGap || end < last.Time
             || last.Outcome is null && leg?.IsFullyTraced == true;
         // A proxy follows new endpoints with a delay, which must not count as an outage until the client tries again.
         var isProxyDelay = leg is null && route.Legs.Exists(other => (failures[0].Time - other.Period.From).Duration() < Attempt.Tolerance
@@ -74,7 +75,10 @@ internal sealed class FailurePeriods(ClientRoute route, DateTimeOffset endTime)
             || handshakes.FindAll(a => a.Count > 0) is [_, .., var latest] && latest.Time >= failure.Time;
     }
 
-    private bool IsIntermittent(Leg? leg, List<Attempt> failures) => IsInterleaved(failures, SuccessesOf(leg, failures[0]));
+    private bool IsIntermittent(Leg? leg, List<Attempt> failures) => IsInterleaved(failures, SuccessesOf(leg, failures[0]))
+        // The replies between the failures of idle connections have no timestamps.
+        || failures[0].IsAfterHandshake && new SocketFailures(route, leg, failures) is { Count: > 1 } sockets && sockets.IsMost(sockets.Statistics.IdleFailures)
+            && SuccessesOf(leg, failures[0]).Any(time => time > failures[0].Time);
 
     /// <summary>A handshake proves nothing against a failure that comes after it. Only a reply does.</summary>
     private IEnumerable<DateTimeOffset> SuccessesOf(Leg? leg, Attempt failure) => failure.IsAfterHandshake && route.Client.Node is not null

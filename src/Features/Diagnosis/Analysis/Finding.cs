@@ -6,10 +6,22 @@ using Fabric.Policy;
 namespace Fabric.Diagnosis;
 
 /// <summary>The reason why one client's connections to a destination (a <see cref="ClientRoute"/>) failed during a period.</summary>
-/// <param name="Reason">Completes the sentence "A can't reach B: …". Findings with the same reason form one incident.</param>
+/// <param name="Subject">What is at fault, such as a rule, a Service or a node. Findings with the same cause and subject form one incident.</param>
+/// <param name="Reason">Completes the sentence "A can't reach B: …".</param>
 /// <param name="Leg">The affected target; null if all targets are affected.</param>
-internal sealed record Finding(Cause Cause, string Reason, Period Period, Leg? Leg = null)
+internal sealed record Finding(Cause Cause, object Subject, string Reason, Period Period, Leg? Leg = null) : Verdict
 {
+    public Symptom Symptom { get; init; }
+
+    /// <summary>The name of the hypothesis that explains it.</summary>
+    public string? Explanation { get; init; }
+
+    /// <summary>Whether that hypothesis has replaced its subject and reason.</summary>
+    public bool IsRestated { get; init; }
+
+    /// <summary>Equal for the findings of one incident. One fault may show in several ways.</summary>
+    public (object Kind, object Subject) Key => (IsRestated ? Explanation! : Cause, Subject);
+
     public ImmutableArray<ObjectChange> Changes { get; init; } = [];
 
     /// <summary>The description of the journal event that started the failure; null if it is unknown or already covered by <see cref="Changes"/>.</summary>
@@ -23,14 +35,20 @@ internal sealed record Finding(Cause Cause, string Reason, Period Period, Leg? L
 
     public ImmutableArray<string> Evidence { get; init; } = [];
 
-    /// <summary>The TCP ports on which a refusing pod listened instead; null if its sockets were not read.</summary>
-    public ImmutableArray<string>? OpenPorts { get; init; }
+    /// <summary>The sockets of a refusing server; null if they were not read.</summary>
+    public ImmutableArray<Listener>? Listeners { get; init; }
 
     /// <summary>An inference, as a sentence. <see cref="Reason"/> and <see cref="Evidence"/> have only what was observed.</summary>
-    public string? LikelyCause { get; init; }
+    public string? LikelyCause { get; private init; }
 
-    /// <summary>Whether only the failure was observed, and nothing that causes it.</summary>
-    public bool IsUnexplained { get; init; }
+    /// <inheritdoc cref="Incident.NotChecked"/>
+    public ImmutableArray<string> NotChecked { get; init; } = [];
+
+    /// <inheritdoc cref="Incident.IsFoundNow"/>
+    public bool IsFoundNow { get; init; }
+
+    /// <summary>Whether a later change only unmasked this denial, by removing an earlier drop.</summary>
+    public bool WasMasked { get; init; }
 
     /// <summary>Whether other connections to the same target succeeded between the failures.</summary>
     public bool IsIntermittent { get; init; }
@@ -41,10 +59,16 @@ internal sealed record Finding(Cause Cause, string Reason, Period Period, Leg? L
     public ImmutableList<Attempt> Failures { get; set; } = [];
 
     /// <summary>Whether the cause drops only some packets.</summary>
-    public bool IsPartial => IsIntermittent || Cause is Cause.Mtu or Cause.ConntrackFull;
+    public bool IsPartial => IsIntermittent || Cause is Cause.Mtu or Cause.ConntrackFull or Cause.PacketLoss;
 
     /// <summary>Whether it ended before a client's first retransmission, like the intermediate states of an update.</summary>
     public bool IsMomentary => Period.To - Period.From < TimeSpan.FromSeconds(1);
+
+    /// <summary>Adds an inference. There is none without a fact that supports it.</summary>
+    public Finding Infer(string fact, string likelyCause) => this with { Evidence = [.. Evidence.Union([fact])], LikelyCause = likelyCause };
+
+    /// <summary>Dates a failure that no attempt shows.</summary>
+    public Finding Since(DateTimeOffset start) => this with { Period = Period.Since(start), IsFoundNow = false };
 
     public bool AppliesTo(Leg? leg) => Leg is null || leg is null || Leg == leg;
 

@@ -1,14 +1,34 @@
+using Fabric.Diagnosis.Causes;
 using Fabric.History;
 using Fabric.Messages;
 
 namespace Fabric.Diagnosis;
 
-/// <summary>Correlates the replayed flow rules with the recorded traffic and faults for a set of routes. Each node on these routes is read once.</summary>
+/// <summary>
+/// Finds the failures of a set of routes in three steps: the conditions that the rules, Services and nodes show; the failed attempts that none of them
+/// accounts for; and for each failure the hypothesis that explains it.
+/// </summary>
 /// <remarks>A route is one client's connections to the destination. It has a leg for each target pod or endpoint.</remarks>
-internal static class Investigation
+internal sealed class Investigation
 {
-    /// <returns>The gaps in the nodes' evidence.</returns>
-    public static async Task<List<EvidenceGap>> RunAsync(EvidenceSource source, List<RoutePlan> plans)
+    /// <summary>A survey may have thousands of failed lookups, and explaining one reads a Service's history.</summary>
+    private const int MaxExplainedLookups = 8;
+
+    /// <summary>A client whose last attempt is older counts as idle.</summary>
+    private static readonly TimeSpan s_idleTime = TimeSpan.FromSeconds(10);
+
+    private readonly Facts _facts;
+    private readonly CaseReader _cases;
+    private readonly FailedAttempts _attempts;
+
+    private Investigation(Facts facts, IReadOnlySet<NodeName> nodesWithRecords, List<EvidenceGap> gaps) =>
+        (_facts, _cases, _attempts, Gaps) = (facts, new CaseReader(facts), new FailedAttempts(facts, nodesWithRecords), gaps);
+
+    /// <summary>The gaps in the nodes' evidence.</summary>
+    public List<EvidenceGap> Gaps { get; }
+
+    /// <summary>Reads each node on the routes once, and adds the drops of the replayed rules to the routes.</summary>
+    public static async Task<Investigation> ReadAsync(EvidenceSource source, List<RoutePlan> plans)
     {
         var routes = plans.SelectMany(plan => plan.Routes).ToList();
         await NodeEnds.FindTargetNodesAsync(source, routes);
@@ -20,44 +40,91 @@ internal static class Investigation
             await reading;
         var results = await ReplayAsync(routes, nodes, journals);
         await reading;
-        var ofEndpoints = routes.SelectMany(route => PodFindings.NodesOfEndpoints(route, source));
+        var ofEndpoints = routes.SelectMany(route => UnreadyEndpoints.NodesOf(route, source));
         var evidence = await source.QueryAsync(nodes.Append(source.LocalNode).Concat(ofEndpoints), EvidenceRoutes.Node, _ => source.Range);
-        var (rules, faults) = (new RuleFindings(source, results, journals, evidence), new NodeFindings(source, evidence));
-        var outcomes = new OutcomeFindings(source, evidence, await AddArrivalsAsync(source, routes));
-        var addresses = new StaleAddressFindings(evidence, source.EndTime);
-        var (pods, errors) = (new PodFindings(evidence), new NetworkErrorFindings(source, evidence));
-        var lags = new LagFindings(evidence);
+        var nodesWithRecords = await AddArrivalsAsync(source, routes);
+        var rules = new RuleFindings(source, results, journals, evidence);
         foreach (var route in routes)
         {
-            ResolveEndpointPods(route, evidence);
+            NodeEnds.ResolvePods(route, evidence);
             await rules.AddToAsync(route);
-            addresses.AddTo(route);
-            faults.AddTo(route);
-            outcomes.AddTo(route);
-            await HostPortFindings.RefineAsync(source, route);
-            pods.Refine(route);
-            RolloutFindings.Refine(route);
-            errors.Refine(route);
-            UnsentFindings.AddTo(route, errors, source.EndTime);
-            new RouteConflictFindings(evidence).Refine(route);
-            await new OutsideFindings(source, evidence, errors).RefineAsync(route);
-            new RuledOut(evidence, pods).AddTo(route);
-            lags.AddTo(route);
-            BlindSpots.AddTo(route, errors, pods);
         }
-        foreach (var plan in plans)
-            await InheritedDenials.RefineAsync(source, plan);
-        foreach (var plan in plans)
+        var gaps = from node in evidence
+                   from gap in node.Value.Gaps.Concat(node.Value.Lags.Where(lag => lag.To is null).Select(lag => lag.ToGap()))
+                   select gap.On(node.Key);
+        return new Investigation(
+            new Facts(source, evidence), nodesWithRecords, [.. gaps, .. await FindGapsAsync(source, journals.HistoriesAt(source.Range.Since))]);
+    }
+
+    /// <summary>Completes the findings of the routes.</summary>
+    /// <param name="question">The routes of the connection that the user has named; null in a survey.</param>
+    public async Task ExplainAsync(List<RoutePlan> plans, RoutePlan? question)
+    {
+        var source = _facts.Source;
+        var connections = plans.FindAll(plan => plan.Role != PlanRole.Lookup);
+        foreach (var route in connections.SelectMany(plan => plan.Routes))
         {
-            TargetPortFindings.Extend(plan);
-            DnsPolicyFindings.AddTo(plan, pods);
-            OtherDestinationFindings.AddTo(plan, errors, source.EndTime);
+            new StaleAddressFindings(_facts.Nodes, source.EndTime).AddTo(route);
+            new NodeFindings(source, _facts.Nodes).AddTo(route);
+            _attempts.AddTo(route);
+            BlindSpots.AddTo(route, _facts);
         }
-        // A team (a namespace-scoped user) may see only its own routes.
-        if (source is { Team: { } team, Contacts: { } contacts })
-            plans.ForEach(new TeamRouteFilter(source, team, contacts).Apply);
-        return [.. evidence.SelectMany(node => node.Value.Gaps, (node, gap) => EvidenceGap.Parse($"Node {node.Key}: {gap}.")), .. lags.Gaps,
-            .. await FindGapsAsync(source, journals.HistoriesAt(source.Range.Since))];
+        _facts.Question = question;
+        // A resolver's own failures are facts for its clients' cases.
+        var upstreams = connections.FindAll(plan => plan.Role == PlanRole.Upstream);
+        await ExplainFailuresAsync(upstreams);
+        _facts.UpstreamFailures.AddRange(Incidents.FindingsOf(upstreams));
+        await ExplainFailuresAsync(connections.Except(upstreams).Concat(plans.Except(connections).Take(MaxExplainedLookups)));
+        foreach (var plan in connections)
+        {
+            await InheritedDenials.RefineAsync(source, plan);
+            TargetPortFindings.Extend(plan);
+            if (question is not null && plan.Role != PlanRole.Upstream)
+                await Task.WhenAll(plan.Routes.Where(route => route.Client.Period.IsOpen).Select(route => ExamineAsync(plan, route)).ToList());
+            // A team (a namespace-scoped user) may see only its own routes.
+            if (source is { Team: { } team, Contacts: { } contacts })
+                new TeamRouteFilter(source, team, contacts).Apply(plan);
+        }
+    }
+
+    /// <summary>All cases see the same unexplained failures, so no explanation depends on another.</summary>
+    private async Task ExplainFailuresAsync(IEnumerable<RoutePlan> plans)
+    {
+        var routes = plans.SelectMany(plan => plan.Routes, (plan, route) => (Plan: plan, Route: route)).ToList();
+        var cases = await Task.WhenAll(routes.Select(p => Task.WhenAll(p.Route.Findings.Select(failure => _cases.ReadAsync(p.Plan, p.Route, failure)))));
+        var explained = new List<Finding>[routes.Count];
+        foreach (var (index, ofRoute) in cases.Index())
+        {
+            explained[index] = [];
+            foreach (var c in ofRoute)
+                explained[index].Add((await Precedence.ChooseAsync(c)).Finding!);
+        }
+        foreach (var ((_, route), findings) in routes.Zip(explained))
+        {
+            route.Findings.Clear();
+            route.Findings.AddRange(findings.Select(finding => finding with { Evidence = [.. finding.Evidence, .. Lags.Describe(_facts, route, finding)] }));
+        }
+    }
+
+    /// <summary>Tests the hypotheses that need no failed attempt, on each leg that is not known to fail.</summary>
+    private async Task ExamineAsync(RoutePlan plan, ClientRoute route)
+    {
+        var end = _facts.Source.EndTime;
+        var isActive = plan.Routes.Where(other => other.Client == route.Client)
+            .SelectMany(other => other.Attempts.Select(p => p.Attempt).Concat(other.Traffic.Select(p => p.Sample)))
+            .Any(attempt => !attempt.IsProbe && end - attempt.Time < s_idleTime);
+        var legs = route.Legs.Where(leg => leg.Period.IsOpen).DefaultIfEmpty()
+            .Where(leg => !route.Findings.Exists(finding => finding.Period.IsOpen && finding.AppliesTo(leg))).ToList();
+        var found = new List<Finding>();
+        foreach (var leg in legs)
+        {
+            var blank = new Finding(default, route, "", Period.Since(end), leg) { Symptom = isActive ? Symptom.Working : Symptom.Idle, IsFoundNow = true };
+            var (finding, verdicts) = await Precedence.ChooseAsync(await _cases.ReadAsync(plan, route, blank));
+            found.AddRange(finding is null ? [] : [finding]);
+            route.Doubts.AddRange(verdicts.OfType<Doubt>().Select(doubt => doubt.Text));
+            route.Hints.AddRange(verdicts.OfType<Observation>().SelectMany(observation => observation.Sentences));
+        }
+        route.Findings.AddRange(found.DistinctBy(finding => (finding.Key, finding.Leg)));
     }
 
     /// <summary>Replays the journals, and repeats that if packets reach additional nodes, such as an egress node.</summary>
@@ -72,15 +139,6 @@ internal static class Investigation
             nodes.UnionWith(RuleFindings.UnreadNodes(results.Values.SelectMany(packetResults => packetResults)));
         }
         return results;
-    }
-
-    private static void ResolveEndpointPods(ClientRoute route, Dictionary<NodeName, NodeEvidence> evidence)
-    {
-        foreach (var leg in route.Legs.Where(leg => leg.Target is { Pod: null, Node: not null }))
-        {
-            var pods = evidence.GetValueOrDefault(leg.Target.Node!.Value)?.Pods ?? [];
-            leg.Target = pods.LastOrDefault(pod => pod.Addresses.Contains(leg.Address) && pod.Period.Overlaps(leg.Period)) ?? leg.Target;
-        }
     }
 
     /// <summary>Adds to each route the connection attempts that its targets' nodes recorded.</summary>

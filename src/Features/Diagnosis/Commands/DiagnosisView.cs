@@ -18,6 +18,8 @@ internal static class DiagnosisView
     {
         var (incidents, maxIncidents) = isVerbose ? (result.Incidents, int.MaxValue) : (result.ProminentIncidents, MaxIncidents);
         yield return isSurvey && result.Status == DiagnosisStatus.Allowed ? result.Summary : $"{result.StatusSymbol} {result.Summary}";
+        if (result.Scope is { } scope)
+            yield return $"  {scope}";
         foreach (var (index, incident) in incidents.Take(maxIncidents).Index())
         {
             yield return "";
@@ -37,8 +39,13 @@ internal static class DiagnosisView
         var foldedHeading = isVerbose ? "Also recorded:" : "Also recorded (--verbose has the details):";
         foreach (var line in result.Folded.IsEmpty ? [] : result.Folded.Select(folded => $"  {folded.Text}").Prepend(foldedHeading).Prepend(""))
             yield return line;
-        foreach (var line in result.NextStep is { } step ? ["", step.Text, .. step.CommandLines.Select(command => $"  {command}")] : Array.Empty<string>())
+        foreach (var line in result.Probes.SelectMany(probe => probe.Lines.Select(p => $"  {p.Experiment,-6}  {p.Result}").Prepend(probe.Heading).Prepend("")))
             yield return line;
+        foreach (var step in new[] { result.ProbeStep, result.NextStep }.OfType<Remedy>())
+        {
+            foreach (var line in step.CommandLines.Select(command => $"  {command}").Prepend(step.Text).Prepend(""))
+                yield return line;
+        }
         var caveats = result.Caveats.Concat(isVerbose ? result.MinorNotes : []).ToList();
         foreach (var line in caveats.Count == 0 ? [] : caveats.Select(note => $"! {note}").Prepend(""))
             yield return line;
@@ -52,6 +59,7 @@ internal static class DiagnosisView
         .. incident.Evidence,
         .. isVerbose && incident.Events is { } events ? EventLines(events) : [],
         .. incident.LikelyCause is { } inference ? [$"Likely cause: {inference}"] : Array.Empty<string>(),
+        .. incident.NotChecked.IsEmpty ? [] : (string[])[$"Not checked: {string.Join("; ", incident.NotChecked)}."],
         .. incident.From is null && incident.Changes.IsEmpty ? ["An earlier --since shows when it began."] : Array.Empty<string>(),
         .. incident.Remedy is { } remedy ? ["", remedy.Text, .. remedy.CommandLines.Select(line => $"  {line}")] : Array.Empty<string>(),
     ];

@@ -38,13 +38,18 @@ internal sealed class WhyCommand(CommonOptions common)
     private readonly Option<bool> _new = new("--new") { Description = "Evaluate the rules for a new connection (default)" };
     private readonly Option<bool> _established = new("--established") { Description = "Evaluate the rules for an established connection" };
 
+    private readonly Option<bool> _probe = new("--probe")
+    {
+        Description = "Also test it from the client: DNS, each endpoint, the path, its MTU, TLS, and the first bytes of the client's own connections",
+    };
+
     public Command Make()
     {
         var command = new Command(Name,
             "Says why connections from SRC to DST work or fail, since when, and what to do. Without DST, it lists failed connections by cause. "
             + "Exit code 1: something fails at the end of the range.")
         {
-            _source, _target, _since, _until, _port, _protocol, _new, _established, _history.Journals,
+            _source, _target, _since, _until, _port, _protocol, _new, _established, _probe, _history.Journals,
         };
         _namespaces.AddTo(command);
         _protocol.AcceptOnlyFromAmong("tcp", "udp", "sctp", "icmp");
@@ -88,6 +93,9 @@ internal sealed class WhyCommand(CommonOptions common)
         var hasName = parsed.GetValue(_source) is not null;
         var problem = parsed.GetValue(_new) && parsed.GetValue(_established) ? "--new and --established exclude each other"
             : !hasName && (parsed.GetValue(_port) is not null || parsed.GetValue(_protocol) is not null) ? "--port and --proto need a name, such as deploy/web"
+            : parsed.GetValue(_probe) && parsed.GetValue(_target) is null ? "--probe needs a source and a destination, such as deploy/web svc/db"
+            : parsed.GetValue(_probe) && (parsed.GetValue(_until) is not null || parsed.GetValue(_history.Journals) is [_, ..])
+                ? "--probe tests the present: leave out --until and --journal"
             : FetchedJournals.AreRequested(parsed) && parsed.GetValue(_history.Journals) is [_, ..]
                 ? "--journal names the journals to read: leave out --node and --all-nodes"
             : null;
@@ -137,7 +145,7 @@ internal sealed class WhyCommand(CommonOptions common)
             // Connections to localhost have no path, and are among the pod's own failures.
             var (end, to) when EndpointName.Parse(to, ns).IsLocalhost => FailureSurvey.RunForNameAsync(source, EndpointName.Parse(end, ns), null, null),
             var (from, to) => ConnectionDiagnosis.DiagnoseAsync(
-                source, from, to, (ns, scope.IsExplicit), protocol, port, parsed.GetValue(_established)),
+                source, from, to, (ns, scope.IsExplicit), protocol, port, parsed.GetValue(_established), parsed.GetValue(_probe) ? LocalUser.Name : null),
         };
         return NextStep.AddTo(await diagnosis, source, question);
     }

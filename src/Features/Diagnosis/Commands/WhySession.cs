@@ -12,6 +12,9 @@ internal sealed class WhySession(string adminSocket) : IDisposable
     private readonly AgentClient _agent = new(adminSocket);
     private readonly OfflineTraffic _files = new();
 
+    /// <summary>The error of an agent that runs, and is too slow or fails.</summary>
+    private CommandException? _agentFault;
+
     public EvidenceSource Source { get; private set; } = null!;
 
     /// <param name="journalPaths">Null if the user has named no journal.</param>
@@ -27,8 +30,12 @@ internal sealed class WhySession(string adminSocket) : IDisposable
             Source = await AgentEvidence.ConnectAsync(_agent, localJournals, range(DateTimeOffset.UtcNow), cancellationToken);
             return;
         }
-        await _files.OpenAsync(journalPaths ?? [HistoryOptions.DefaultJournal], cancellationToken);
-        Source = await FileEvidence.OpenAsync(_files.Nodes, range, cancellationToken);
+        var paths = journalPaths ?? [HistoryOptions.DefaultJournal];
+        if (_agentFault is not null && !paths.All(File.Exists))
+            throw new CommandException(ExitCode.Unreachable, $"{_agentFault.Message}: ask again, or read its files with --journal", _agentFault);
+        await _files.OpenAsync(paths, cancellationToken);
+        var files = await FileEvidence.OpenAsync(_files.Nodes, range, cancellationToken);
+        (files.AgentFault, Source) = (_agentFault?.Message, files);
     }
 
     public void Dispose()
@@ -44,9 +51,10 @@ internal sealed class WhySession(string adminSocket) : IDisposable
         {
             return (await _agent.GetAsync(AdminPaths.Status, AdminJson.Default.StatusResult, cancellationToken)).Answer;
         }
-        catch (CommandException) when (!_agent.IsRemote)
+        catch (CommandException e) when (!_agent.IsRemote)
         {
             // The node's files can be read without its agent.
+            _agentFault = e.InnerException is HttpRequestException ? null : e;
             return null;
         }
     }

@@ -27,15 +27,36 @@ public sealed record EvidenceRecorded(
     /// <summary>Null if they are unchanged.</summary>
     public RouteConflictRecord? RouteConflicts { get; init; }
 
+    public ImmutableArray<HostChange>? HostChanges { get; init; }
+
+    public ImmutableArray<PathLoss>? PathLosses { get; init; }
+
+    public ImmutableArray<FirewallDrop>? FirewallDrops { get; init; }
+
+    /// <summary>
+    /// The pods' packets that the bridge can't carry. They are apart from <see cref="Errors"/>, because the last release can't read their kinds.
+    /// </summary>
+    public ImmutableArray<NetworkError>? BridgeDrops { get; init; }
+
+    public ImmutableArray<RefusedPod>? RefusedPods { get; init; }
+
+    public ImmutableArray<ProbeRecord>? Probes { get; init; }
+
     public static EvidenceRecorded Empty { get; } = new([], [], [], [], [], [], []);
 
     public string Describe() => this switch
     {
+        { Probes: { Length: > 0 } probes } => string.Join("; ", probes),
         { Faults: [var fault, ..] } => $"{(fault.To is null ? "began" : "ended")}: {fault.Detail}",
         { Lags: [.., var lag] } => $"the node {(lag.To is null ? "lags" : "has caught up")} with changes of {DiagnosisText.List(lag.Kinds)}",
         { RouteConflicts.Ranges: [var range, ..] } => $"{range.Culprit} diverts the packets of {range.Addresses}",
         { RouteConflicts: not null } => "no route diverts the packets of pods any more",
         { Changes: [var change, ..] } => $"{change}",
+        { HostChanges: [var change, ..] } => $"{change}",
+        { FirewallDrops: [var drop, ..] } => $"the chain {drop.Rule.Chain} of table {drop.Rule.Table} dropped a packet of {drop.Server}",
+        { RefusedPods: [var pod, ..] } => $"pod {pod.Key} was refused",
+        { PathLosses: [var loss, ..] } => $"{loss.Lost} of {loss.Sent} pings to {loss.Peer} were lost",
+        { BridgeDrops: [var drop, ..] } => $"the bridge dropped packets from {drop.Address} to {drop.Peer}",
         { Scans: [var scan, ..] } => $"the listening ports of {scan.Pod} were read",
         { Routes: [var route, ..] } => $"the route to {route.Target} was read",
         { Pods: [var pod, ..] } => $"the status of pod {pod.Key} changed",

@@ -12,4 +12,8 @@ public sealed record LagRecord(DateTimeOffset From, [property: Redact(Sensitive.
 {
     [JsonIgnore]
     public Period Period => new(From, To ?? DateTimeOffset.MaxValue);
+
+    /// <summary>The warning about a lag that is ongoing.</summary>
+    public EvidenceGap ToGap() =>
+        EvidenceGap.Always($"it lags. Changes of {DiagnosisText.List(Kinds)} since {Rfc3339TimeConverter.Text(From)} are not in effect yet");
 }

@@ -54,12 +54,6 @@ public enum FaultKind
 /// <param name="Pod">The address that refused.</param>
 public sealed record ListenerScan(DateTimeOffset At, IpAddress Pod, ImmutableArray<Listener> Listeners);
 
-/// <summary>The host's route to an address, shortly after attempts to it have failed.</summary>
-/// <param name="Device">Null if there is no route.</param>
-/// <param name="Source">The host's own address on that route.</param>
-public sealed record RouteScan(DateTimeOffset At, IpAddress Target, [property: Redact(Sensitive.Name)] string? Device = null,
-    IpAddress? Gateway = null, IpAddress? Source = null, bool IsLinkDown = false, bool IsBridge = false);
-
 public readonly record struct Listener(ushort Port, ListenerScope Scope);
 
 /// <summary>Whether a listening socket accepts connections to the scanned address.</summary>

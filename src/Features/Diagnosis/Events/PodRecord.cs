@@ -33,6 +33,12 @@ public sealed record PodRecord(DateTimeOffset At, [property: Redact(Sensitive.Na
     [Redact(Sensitive.Name)]
     public string? RuntimeClass { get; init; }
 
+    /// <summary>The readiness probe of a container that runs and is not ready.</summary>
+    public ReadinessProbe? UnpassedProbe { get; init; }
+
+    /// <summary>Null if its spec says nothing about names.</summary>
+    public NameSettings? Names { get; init; }
+
     [JsonIgnore]
     public string Key => $"{Namespace}/{Name}";
 }
@@ -46,3 +52,32 @@ public sealed record ContainerExit(
 
 /// <param name="Ports">Its containers' declared ports, separated by commas.</param>
 public sealed record HostNetworkUse([property: Redact(Sensitive.Identifier)] string Ports);
+
+/// <param name="Port">Null for a probe that runs a command or uses gRPC.</param>
+/// <param name="Path">Null unless it is an HTTP probe.</param>
+public sealed record ReadinessProbe([property: Redact(Sensitive.Label)] string Container, [property: Redact(Sensitive.Port)] string? Port, string? Path);
+
+/// <summary>What a Pod's spec says about how it resolves and reaches names. Lists are separated by commas, so that records compare by value.</summary>
+public sealed record NameSettings
+{
+    /// <summary>As <c>NAME=ADDRESS</c>.</summary>
+    public string? HostAliases { get; init; }
+
+    public string? Nameservers { get; init; }
+
+    [Redact(Sensitive.Domain)]
+    public string? Searches { get; init; }
+
+    public int? Ndots { get; init; }
+
+    /// <summary>The host of HTTP_PROXY or its like. The URL's credentials are not recorded.</summary>
+    [Redact(Sensitive.Domain)]
+    public string? ProxyHost { get; init; }
+
+    public ushort ProxyPort { get; init; }
+
+    [Redact(Sensitive.Domain)]
+    public string? NoProxy { get; init; }
+
+    public static string[] Split(string? list) => list?.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries) ?? [];
+}

@@ -13,6 +13,12 @@ public static class EvidenceRoutes
     /// <summary>The pods of a namespace as the Kubernetes API has them now, also those of nodes that don't answer.</summary>
     public const string CurrentPodsPath = "/v1/evidence/current-pods";
 
+    /// <summary>A <see cref="SelectedPods"/> for a namespace and a selector.</summary>
+    public const string SelectedPodsPath = "/v1/evidence/selected-pods";
+
+    /// <summary>A <see cref="NetworkView"/> of the pod or node that has an address.</summary>
+    public const string NetworkPath = "/v1/evidence/network";
+
     public static EvidenceRoute<PodList> Pods => new("/v1/evidence/pods", EvidenceResultJson.Default.PodList, NodeEvidenceReader.ReadPodsAsync);
 
     public static EvidenceRoute<NodeEvidence> Node => new("/v1/evidence/node", EvidenceResultJson.Default.NodeEvidence, NodeEvidenceReader.ReadAsync);
@@ -44,4 +50,8 @@ public static class EvidenceRoutes
 [JsonSerializable(typeof(NodeAttempts))]
 [JsonSerializable(typeof(ContactList))]
 [JsonSerializable(typeof(ResolvedName))]
+[JsonSerializable(typeof(SelectedPods))]
+[JsonSerializable(typeof(NetworkView))]
+[JsonSerializable(typeof(ProbeRequest))]
+[JsonSerializable(typeof(ProbeReport))]
 public sealed partial class EvidenceResultJson : JsonSerializerContext;

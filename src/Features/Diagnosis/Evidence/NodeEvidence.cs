@@ -41,10 +41,11 @@ public sealed record AddressList(ImmutableArray<IpAddress> Addresses);
 /// <summary>What happened on a node in a time range, apart from its traffic.</summary>
 /// <param name="LabeledPods">The pods with their latest labels.</param>
 /// <param name="Scans">The listening ports of pods that refused a connection.</param>
-/// <param name="Gaps">Warnings about data that is missing from the result.</param>
 public sealed record NodeEvidence(ImmutableArray<ConnectionEnd> Pods, [property: JsonPropertyName("labels")] ImmutableArray<RecordedPod> LabeledPods,
-    ImmutableArray<NodeFault> Faults, ImmutableArray<ObjectChange> Changes, ImmutableArray<ListenerScan> Scans, ImmutableArray<string> Gaps)
+    ImmutableArray<NodeFault> Faults, ImmutableArray<ObjectChange> Changes, ImmutableArray<ListenerScan> Scans) : NodeAnswer
 {
+    public static NodeEvidence Empty { get; } = new([], [], [], [], []);
+
     /// <summary>The successive states of the node's Pods, oldest first.</summary>
     public ImmutableArray<PodRecord> PodStates { get => field.IsDefault ? [] : field; init; }
 
@@ -58,13 +59,23 @@ public sealed record NodeEvidence(ImmutableArray<ConnectionEnd> Pods, [property:
     /// <summary>Oldest first.</summary>
     public ImmutableArray<RouteConflictRecord> RouteConflicts { get => field.IsDefault ? [] : field; init; }
 
+    public ImmutableArray<HostChange> HostChanges { get => field.IsDefault ? [] : field; init; }
+
+    public ImmutableArray<PathLoss> PathLosses { get => field.IsDefault ? [] : field; init; }
+
+    public ImmutableArray<FirewallDrop> FirewallDrops { get => field.IsDefault ? [] : field; init; }
+
+    /// <inheritdoc cref="EvidenceRecorded.BridgeDrops"/>
+    public ImmutableArray<NetworkError> BridgeDrops { get => field.IsDefault ? [] : field; init; }
+
+    public ImmutableArray<RefusedPod> RefusedPods { get => field.IsDefault ? [] : field; init; }
+
     /// <summary>The latest record of the pod NAMESPACE/NAME; null if there is none.</summary>
     public RecordedPod? FindPod(string? key) => LabeledPods.Where(pod => $"{pod.Namespace}/{pod.Name}" == key).MaxBy(pod => pod.Last);
 }
 
 /// <summary>The connection attempts in one node's flow records.</summary>
-/// <param name="Gaps">Warnings about data that is missing from the result.</param>
-public sealed record NodeAttempts(bool HasRecords, ImmutableArray<FlowAttempts> Flows, ImmutableArray<string> Gaps)
+public sealed record NodeAttempts(bool HasRecords, ImmutableArray<FlowAttempts> Flows) : NodeAnswer
 {
     /// <summary>In a query for failures only, whether the node has also recorded a fault of its own or of a path.</summary>
     public bool HasFaults { get; init; }

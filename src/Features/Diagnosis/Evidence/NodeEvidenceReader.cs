@@ -18,7 +18,7 @@ internal static class NodeEvidenceReader
     private static readonly TimeSpan s_recordingDelay = TimeSpan.FromSeconds(30);
 
     /// <summary>Attempts and scans from before the range show whether a failure had already begun, and why.</summary>
-    private static readonly TimeSpan s_lookBack = OutcomeFindings.MaxGap;
+    private static readonly TimeSpan s_lookBack = Attempt.MaxGap;
 
     /// <summary>Stands in for the node's name. Callers put the real name before each warning, which then reads "Node NAME: it …".</summary>
     private static readonly NodeName s_thisNode = new("it");
@@ -55,9 +55,13 @@ internal static class NodeEvidenceReader
         var events = excerpt.Events.Select(e => (EvidenceRecorded)e.Event).ToList();
         var faults = await ReadFaultsAsync(history, excerpt, query, cancellationToken);
         return new NodeEvidence(await ReplayPodsAsync(history, query, cancellationToken), ReadLabels(journal, query), [.. faults],
-            [.. events.SelectMany(e => e.Changes)], [.. events.SelectMany(e => e.Scans)],
-            excerpt.DroppedUntil is { } first ? [$"its probes and changes before {Rfc3339TimeConverter.Text(first)} are no longer kept"] : [])
+            [.. events.SelectMany(e => e.Changes)], [.. events.SelectMany(e => e.Scans)])
         {
+            Gaps = excerpt.DroppedUntil is { } first
+                ? [EvidenceGap.Before($"its probes and changes before {Rfc3339TimeConverter.Text(first)} are no longer kept", first)] : [],
+            HostChanges = [.. events.SelectMany(e => e.HostChanges ?? [])], PathLosses = [.. events.SelectMany(e => e.PathLosses ?? [])],
+            FirewallDrops = [.. events.SelectMany(e => e.FirewallDrops ?? [])], BridgeDrops = [.. events.SelectMany(e => e.BridgeDrops ?? [])],
+            RefusedPods = [.. events.SelectMany(e => e.RefusedPods ?? [])],
             PodStates = [.. PodStateReader.Read(excerpt)], Errors = [.. events.SelectMany(e => e.Errors ?? [])],
             Routes = [.. events.SelectMany(e => e.Routes ?? [])], Lags = [.. ReadLags(excerpt, query)],
             RouteConflicts =
@@ -71,19 +75,19 @@ internal static class NodeEvidenceReader
         try
         {
             if (TrafficFile.PathForJournal(journal) is var path && !File.Exists(path))
-                return new NodeAttempts(false, [], ["it has no flow records"]);
+                return new NodeAttempts(false, []) { Gaps = [EvidenceGap.Always("it has no flow records")] };
             attempts = ReadAttempts(path, query, cancellationToken);
             if (!query.OnlyFailed)
                 return attempts;
             await using var history = await NodeHistory.OpenAsync(journal, cancellationToken);
             var excerpt = await ReadExcerptAsync(journal, query, cancellationToken);
             var faults = await ReadFaultsAsync(history, excerpt, query, cancellationToken);
-            var ongoingLag = ReadLags(excerpt, query).Where(lag => lag.To is null).Select(LagFindings.DescribeOngoing);
+            var ongoingLag = ReadLags(excerpt, query).Where(lag => lag.To is null).Select(lag => lag.ToGap());
             return attempts with { HasFaults = faults.Any(fault => fault.Kind != FaultKind.Member), Gaps = [.. attempts.Gaps, .. ongoingLag] };
         }
         catch (JournalException e)
         {
-            return new NodeAttempts(false, [], [e.Message]) { Failure = attempts is null ? e : null };
+            return new NodeAttempts(false, []) { Gaps = [EvidenceGap.Always(e.Message)], Failure = attempts is null ? e : null };
         }
     }
 
@@ -153,13 +157,16 @@ internal static class NodeEvidenceReader
             flow => query.Addresses.IsEmpty || query.Addresses.Contains(flow.Source.Address), cancellationToken);
         // A loss is a gap in the recording, not packet loss. With the limit 0, no flows are read.
         var onlyLosses = new TrafficQuery(query.Since, query.Until, TrafficFilter.All) { Limit = 0 };
-        var losses = TrafficReader.Read(path, s_thisNode, onlyLosses, cancellationToken).Losses
-            .Select(loss => $"{loss.Description}, first at {Rfc3339TimeConverter.Text(loss.First)}, last at {Rfc3339TimeConverter.Text(loss.Last)}");
-        var truncationNote = truncatedAt is { } at && at > query.Since
-            ? $"its connection attempts before {Rfc3339TimeConverter.Text(at)} exceed the query limit: choose a shorter time range"
-            : null;
-        return new NodeAttempts(true, flows, [.. losses.Append(truncationNote).OfType<string>()]);
+        var gaps = TrafficReader.Read(path, s_thisNode, onlyLosses, cancellationToken).Losses.Select(GapOf).ToList();
+        if (truncatedAt is { } at && at > query.Since)
+            gaps.Add(EvidenceGap.Before($"its connection attempts before {Rfc3339TimeConverter.Text(at)} exceed the query limit: choose a shorter time range",
+                at));
+        return new NodeAttempts(true, flows) { Gaps = [.. gaps] };
     }
+
+    private static EvidenceGap GapOf(TrafficLoss loss) => new(
+        $"{loss.Description}, first at {Rfc3339TimeConverter.Text(loss.First)}, last at {Rfc3339TimeConverter.Text(loss.Last)}",
+        new Period(loss.First, loss.Last), loss is { Kind: TrafficLossKind.Gap, Cause: TrafficLossCause.None } ? loss.Count : null);
 
     private static ImmutableArray<RecordedPod> ReadLabels(string journal, EvidenceQuery query)
     {

@@ -227,7 +227,8 @@ internal sealed class NameResolver(EvidenceSource source)
     }
 
     private IEnumerable<string> MissingEvidence() =>
-        source.MissingNodes.OrderBy(node => node.Key).Take(3).Select(node => $"It may be on {node.Key}: {node.Value}.").Concat(source.Gaps.Take(3));
+        source.MissingNodes.OrderBy(node => node.Key).Take(3).Select(node => $"It may be on {node.Key}: {node.Value}.")
+            .Concat(source.Gaps.Take(3).Select(gap => gap.Text));
 
     private async Task<UnknownNameException> NotFoundErrorAsync(EndpointName name)
     {

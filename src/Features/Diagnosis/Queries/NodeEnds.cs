@@ -54,6 +54,16 @@ internal static class NodeEnds
         }
     }
 
+    /// <summary>Names the pods of a route's endpoints, which an EndpointSlice has only as addresses.</summary>
+    public static void ResolvePods(ClientRoute route, IReadOnlyDictionary<NodeName, NodeEvidence> evidence)
+    {
+        foreach (var leg in route.Legs.Where(leg => leg.Target is { Pod: null, Node: not null }))
+        {
+            var pods = evidence.GetValueOrDefault(leg.Target.Node!.Value)?.Pods ?? [];
+            leg.Target = pods.LastOrDefault(pod => pod.Addresses.Contains(leg.Address) && pod.Period.Overlaps(leg.Period)) ?? leg.Target;
+        }
+    }
+
     public static UnknownNameException NotFound(EvidenceSource source, EndpointName name)
     {
         if (source.Team is not null)

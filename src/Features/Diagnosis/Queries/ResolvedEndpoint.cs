@@ -28,4 +28,10 @@ internal sealed record ResolvedEndpoint(string Name, ImmutableArray<ConnectionEn
 
 /// <summary>The connections to diagnose.</summary>
 /// <param name="Protocol">Null if none was named; the same for the port.</param>
-internal sealed record ConnectionQuery(ResolvedEndpoint Source, ResolvedEndpoint Target, PacketProtocol? Protocol, ushort? Port, bool IsEstablished = false);
+internal sealed record ConnectionQuery(ResolvedEndpoint Source, ResolvedEndpoint Target, PacketProtocol? Protocol, ushort? Port, bool IsEstablished = false)
+{
+    /// <summary>The scheme of the destination's URL; null if it was not given as one.</summary>
+    public string? Scheme { get; init; }
+
+    public bool ExpectsTls => Scheme is "https" or "wss" or "tls" or "grpcs" or "rediss" or "amqps" or "ldaps";
+}

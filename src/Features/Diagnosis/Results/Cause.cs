@@ -103,4 +103,16 @@ public enum Cause
     /// <summary>Another program's route or routing rule on a node diverts the pod's packets.</summary>
     [JsonStringEnumMemberName("routeConflict")]
     RouteConflict,
+
+    /// <summary>The TLS handshake fails.</summary>
+    [JsonStringEnumMemberName("tls")]
+    Tls,
+
+    /// <summary>The server answers with an error.</summary>
+    [JsonStringEnumMemberName("application")]
+    Application,
+
+    /// <summary>The path loses a share of all packets.</summary>
+    [JsonStringEnumMemberName("packetLoss")]
+    PacketLoss,
 }

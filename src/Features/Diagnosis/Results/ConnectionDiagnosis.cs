@@ -8,13 +8,16 @@ namespace Fabric.Diagnosis;
 /// <summary>Diagnoses why one source does or does not reach one destination.</summary>
 /// <remarks>A route is one client's connections to the destination. It has a leg for each target pod or endpoint.</remarks>
 /// <param name="lookups">The connections to the DNS resolvers.</param>
-/// <param name="upstreams">The resolvers' own connections.</param>
-internal sealed class ConnectionDiagnosis(EvidenceSource source, RoutePlan plan, List<RoutePlan> lookups, List<RoutePlan> upstreams)
+/// <param name="errors">The resolvers' error responses.</param>
+internal sealed class ConnectionDiagnosis(EvidenceSource source, RoutePlan plan, List<RoutePlan> lookups, List<RoutePlan> errors)
 {
     private const int MaxLegs = 64, MaxHints = 3;
 
     private readonly List<ClientRoute> _activeRoutes = plan.Routes.FindAll(route => route.Client.Period.IsOpen);
-    private readonly List<Attempt> _successes = [.. plan.Routes.SelectMany(route => route.Attempts, (_, p) => p.Attempt).Where(attempt => attempt.IsSuccess)];
+    private readonly List<Attempt> _successes = SuccessesOf(plan);
+
+    private bool IsLookupUnchecked =>
+        plan.Connection.Target.Domain is not null && lookups.Count == 0 && !_activeRoutes.Exists(route => route.Probe is { Lookups.IsEmpty: false });
 
     private string From => plan.Connection.Source.Name;
 
@@ -22,10 +25,11 @@ internal sealed class ConnectionDiagnosis(EvidenceSource source, RoutePlan plan,
         plan.Connection.Target.Name + (plan.Routes.Count == 0 ? "" : $" ({string.Join(", ", plan.Routes.Select(r => r.PortName).Distinct())})");
 
     /// <param name="ns">The default namespace. Unless it was given explicitly, the destination defaults to the source's namespace instead.</param>
+    /// <param name="probeUser">The user in whose name the experiments of <c>--probe</c> are journalled; null to run none.</param>
     /// <exception cref="UnknownNameException">A name matched nothing in the time range.</exception>
     /// <exception cref="CommandException">The arguments don't describe a valid connection.</exception>
-    public static async Task<DiagnosisResult> DiagnoseAsync(
-        EvidenceSource source, string from, string to, (string Name, bool IsExplicit) ns, PacketProtocol? protocol, ushort? port, bool isEstablished = false)
+    public static async Task<DiagnosisResult> DiagnoseAsync(EvidenceSource source, string from, string to, (string Name, bool IsExplicit) ns,
+        PacketProtocol? protocol, ushort? port, bool isEstablished = false, string? probeUser = null)
     {
         var names = new NameResolver(source);
         var clients = await names.ResolveSourceAsync(EndpointName.Parse(from, ns.Name));
@@ -33,10 +37,12 @@ internal sealed class ConnectionDiagnosis(EvidenceSource source, RoutePlan plan,
         port = target.ResolvePort(port);
         if (protocol == PacketProtocol.Icmp && port is not null)
             throw new CommandException(ExitCode.Usage, "a ping has no port: leave out --port or --proto icmp");
+        if (probeUser is not null && !source.IsPresent)
+            throw new CommandException(ExitCode.Unreachable, "--probe needs the running agents, and only their files could be read");
         try
         {
-            return await DiagnoseAsync(
-                source, new ConnectionQuery(clients, await names.ResolveTargetAsync(target, port, clients.Instances), protocol, port, isEstablished));
+            var resolved = await names.ResolveTargetAsync(target, port, clients.Instances);
+            return await DiagnoseAsync(source, new ConnectionQuery(clients, resolved, protocol, port, isEstablished) { Scheme = target.Scheme }, probeUser);
         }
         catch (UnknownNameException e) when (e.IsHidden || target.Kind is EndpointKind.Any or EndpointKind.Service or EndpointKind.Domain)
         {
@@ -46,22 +52,34 @@ internal sealed class ConnectionDiagnosis(EvidenceSource source, RoutePlan plan,
                 Domain = target.Kind == EndpointKind.Domain ? target.Name : $"{target.Name}.{target.Namespace}",
                 ServiceName = target.Name.Split('.')[0],
             };
-            if (await DiagnoseAsync(source, new ConnectionQuery(clients, unresolved, protocol, port)) is { IsFailing: true } result
-                && (e.IsHidden || result.Incidents.Any(incident => incident is { Cause: Cause.Lookup, To: null })))
+            var query = new ConnectionQuery(clients, unresolved, protocol, port);
+            if (await DiagnoseAsync(source, query, target.Kind == EndpointKind.Domain ? probeUser : null) is { IsFailing: true } result
+                && (e.IsHidden || result.Incidents.Any(incident => incident is { Cause: Cause.Lookup or Cause.OtherAddress, To: null })))
                 return result;
             throw;
         }
     }
 
-    private static async Task<DiagnosisResult> DiagnoseAsync(EvidenceSource source, ConnectionQuery connection)
+    private static async Task<DiagnosisResult> DiagnoseAsync(EvidenceSource source, ConnectionQuery connection, string? probeUser)
     {
         var plan = await new RoutePlanner(source, MaxLegs).PlanAsync(connection);
-        var lookups = await DnsDiagnosis.PlanAsync(source, plan);
-        var upstreams = await UpstreamDiagnosis.PlanAsync(source, plan, lookups);
-        var gaps = await Investigation.RunAsync(source, [plan, .. lookups, .. upstreams]);
-        await ClusterNames.ExplainResolversAsync(source, plan, lookups);
-        return await new ConnectionDiagnosis(source, plan, lookups, upstreams).BuildResultAsync(gaps);
+        var prober = probeUser is null ? null : await Prober.StartAsync(source, plan, probeUser);
+        var lookups = await DnsRoutes.ToResolversAsync(source, plan);
+        var upstreams = await DnsRoutes.ToUpstreamsAsync(source, plan, lookups);
+        if (prober is not null && await prober.ResolveAsync(plan) is { } target)
+            plan = await new RoutePlanner(source, MaxLegs).PlanAsync(connection with { Target = target });
+        var investigation = await Investigation.ReadAsync(source, [plan, .. lookups, .. upstreams]);
+        await (prober?.AddToAsync([plan, .. lookups]) ?? Task.CompletedTask);
+        var errors = LookupErrors.Plan(DnsRoutes.FailedLookups(plan), SuccessesOf(plan), source.EndTime);
+        await (prober?.AddToAsync(errors) ?? Task.CompletedTask);
+        await investigation.ExplainAsync([plan, .. lookups, .. upstreams, .. errors], question: plan);
+        var result = new ConnectionDiagnosis(source, plan, lookups, errors).BuildResult(investigation.Gaps);
+        return prober is null ? result : result.CanProbe ? result with { Probes = await prober.ResultsAsync() }
+            : result with { Notes = result.Notes.Add("Nothing was probed: the source must be a node, or a running pod on the default network.") };
     }
+
+    private static List<Attempt> SuccessesOf(RoutePlan plan) =>
+        [.. plan.Routes.SelectMany(route => route.Attempts, (_, p) => p.Attempt).Where(attempt => attempt is { IsSuccess: true, IsProbe: false })];
 
     private static bool FailsCompletely(ClientRoute route)
     {
@@ -69,15 +87,10 @@ internal sealed class ConnectionDiagnosis(EvidenceSource source, RoutePlan plan,
         return ongoing.Count > 0 && route.Legs.TrueForAll(leg => !leg.Period.IsOpen || ongoing.Exists(finding => finding.AppliesTo(leg)));
     }
 
-    private async Task<DiagnosisResult> BuildResultAsync(List<EvidenceGap> gaps)
+    private DiagnosisResult BuildResult(List<EvidenceGap> gaps)
     {
-        var ofLookups = await ClusterNames.ExplainAsync(source, LookupIncidents());
-        if (upstreams.Count > 0 && plan.Connection.Target is { Domain: not null, Service: null })
-        {
-            var lateAnswers = await UpstreamDiagnosis.LateAnswersAsync(source, plan);
-            ofLookups.AddRange([.. UpstreamDiagnosis.SlowLookups(Incidents.Of(upstreams, source.Range.Since), lateAnswers, ofLookups)]);
-        }
-        var incidents = ofLookups.Concat(Incidents.Of([plan], source.Range.Since)).OrderByDescending(i => i.To ?? DateTimeOffset.MaxValue).ToList();
+        var incidents = LookupIncidents().Concat(Incidents.Of([plan], source.Range.Since))
+            .OrderByDescending(incident => (incident.To ?? DateTimeOffset.MaxValue, incident.Cause == Cause.DnsPolicy)).ToList();
         var (missing, formerNodes) = MissingEvidence.Of(source, plan, lookups);
         var isGone = !plan.Connection.Source.Instances.Any(client => client.Period.IsOpen && !client.Addresses.IsEmpty);
         var (status, summary) = isGone ? SummarizeNoPod(incidents)
@@ -86,25 +99,27 @@ internal sealed class ConnectionDiagnosis(EvidenceSource source, RoutePlan plan,
         var result = new DiagnosisResult(status, summary, source.Range.Since, source.EndTime, [.. incidents], [], missing)
         {
             SummaryCoversFirstIncident = status is DiagnosisStatus.Fails or DiagnosisStatus.Partly && incidents.Count > 0,
+            Scope = status == DiagnosisStatus.Works ? DescribeScope() : null,
+            CanProbe = _activeRoutes.Exists(route => route.Client is { Node: not null, Network: null }),
         };
-        var lastAttempt = _activeRoutes.SelectMany(route => route.Attempts).Max(p => (DateTimeOffset?)p.Attempt.Time);
-        return EvidenceGap.AddTo(result,
-            [.. plan.Notes.Select(EvidenceGap.Parse), .. gaps, .. formerNodes, .. Notes(status).Concat(source.Gaps).Select(EvidenceGap.Parse)], lastAttempt);
+        EvidenceGap[] all = [.. plan.Notes, .. gaps, .. formerNodes, .. Notes(status).Select(EvidenceGap.Always), .. source.Gaps];
+        return Caveats.AddTo(result, all, _activeRoutes.Max(route => route.LastAttemptTime));
     }
+
+    private string DescribeScope() => _activeRoutes.Exists(route => route.Probe is { Observed.IsEmpty: false })
+        ? "This covers the transport and the first bytes of a few connections, and not the rest of the application's answers."
+        : "This covers only the transport, and not TLS or the application's answers.";
 
     private IEnumerable<Incident> LookupIncidents()
     {
         var domain = plan.Connection.Target.Domain;
-        var (errors, upstream) = (DnsDiagnosis.FailedLookups(plan), Incidents.Of(upstreams, source.Range.Since));
         return Incidents.Of(lookups, source.Range.Since).Where(incident => incident.Attempts > 0 || incident.Cause != Cause.Mtu && domain is not null)
-            .Where(IsNeeded)
             .Select(incident => incident with
             {
                 Reason = $"its DNS lookup fails: {incident.Reason}", IsDnsFailure = true,
                 Evidence = incident.Evidence.Insert(0, $"The DNS lookup uses {DiagnosisText.List(incident.Connections)}."),
             })
-            .Concat(DnsDiagnosis.ErrorIncidents(errors, _successes, source.EndTime).Where(IsNeeded))
-            .Select(incident => UpstreamDiagnosis.Explain(incident, upstream));
+            .Concat(Incidents.Of(errors, source.Range.Since)).Where(IsNeeded);
 
         // Without a domain name in the query, ignore a DNS failure during which the client connected: it did not need the lookup.
         bool IsNeeded(Incident incident) => domain is not null || !_successes.Exists(success => PeriodOf(incident).Contains(success.Time, -Attempt.Tolerance));
@@ -178,13 +193,25 @@ internal sealed class ConnectionDiagnosis(EvidenceSource source, RoutePlan plan,
         if (unknown is not null)
             return (DiagnosisStatus.Unknown, $"It is not known whether {From} reaches {To}: {unknown}.{earlier}");
         var successes = new SuccessProof(source, _activeRoutes);
-        if (successes.Describe() is not { } proof)
+        var proof = successes.Describe();
+        var probed = _activeRoutes.Exists(route => route.Attempts.Exists(p => p.Attempt is { IsProbe: true, IsSuccess: true })) ? " The probe connected." : "";
+        var doubt = _activeRoutes.SelectMany(route => route.Doubts).FirstOrDefault() ?? (proof is null ? null : successes.FindDoubt());
+        if (doubt is not null)
+        {
             return (DiagnosisStatus.Allowed,
-                $"{From} is allowed to reach {To}, but no new connection was observed{(earlier.Length > 0 ? " since the failure" : "")}.{earlier}");
-        if (successes.FindDoubt() is { } doubt)
-            return (DiagnosisStatus.Allowed, $"{From} may not reach {To} now: {doubt}. Before, {proof}.{earlier}");
-
-        return plan.IsTruncated || plan.Connection.Target.Domain is not null && lookups.Count == 0
+                $"It is not certain that connections from {From} to {To} work: {doubt}.{(proof is null ? "" : $" So far, {proof}.")}{probed}{earlier}");
+        }
+        if (proof is null)
+        {
+            return (DiagnosisStatus.Allowed,
+                $"{From} is allowed to reach {To}, but no new connection was observed{(earlier.Length > 0 ? " since the failure" : "")}.{probed}{earlier}");
+        }
+        if (successes.IsWaiting())
+        {
+            return (DiagnosisStatus.Allowed, $"{From} connects to {To}: {proof}. Its data is acknowledged, and no reply has been seen yet, "
+                + $"which is normal for a long poll or a protocol without replies.{earlier}");
+        }
+        return plan.IsTruncated || IsLookupUnchecked
             ? (DiagnosisStatus.Allowed, $"No failure from {From} to {To} is known, and {proof}. Parts of the path were not checked.{earlier}")
             : (DiagnosisStatus.Works, $"{From} reaches {To}{(earlier.Length > 0 ? " again" : "")}: {proof}.{earlier}");
     }
@@ -195,14 +222,15 @@ internal sealed class ConnectionDiagnosis(EvidenceSource source, RoutePlan plan,
             yield return note;
         foreach (var note in status is DiagnosisStatus.Works or DiagnosisStatus.Allowed ? new SuccessProof(source, _activeRoutes).Notes() : [])
             yield return note;
-        foreach (var hint in status == DiagnosisStatus.Allowed ? _activeRoutes.SelectMany(route => route.Hints).Distinct().Take(MaxHints) : [])
+        foreach (var hint in status is DiagnosisStatus.Allowed or DiagnosisStatus.Works or DiagnosisStatus.Unknown
+            ? _activeRoutes.SelectMany(route => route.Hints).Distinct().Take(MaxHints) : [])
             yield return hint;
         // Behind another node's node port, only the endpoint's node knows which endpoint was chosen.
         var idle = _activeRoutes.SelectMany(route => route.Legs).Where(leg => leg.Period.IsOpen
             && !_successes.Exists(a => a.Flow.Target.Address == leg.Address) && !leg.TargetAttempts.Exists(arrival => arrival.IsSuccess));
         if (status == DiagnosisStatus.Works && idle.Select(leg => $"{leg.Target}").ToList() is [_, ..] unused)
             yield return $"No attempt to {DiagnosisText.List(unused)} was observed. The rules allow it.";
-        if (plan.Connection.Target.Domain is not null && lookups.Count == 0)
+        if (IsLookupUnchecked)
             yield return "The DNS lookup was not checked, because the client's resolver is not known.";
         var targets = plan.Connection.Target.Instances.SelectMany(end => end.Addresses).ToHashSet();
         var others = plan.Attempts.Where(a =>

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
-using Fabric.FlowRecords;
 using Fabric.History;
 using Fabric.Messages;
 
@@ -23,6 +22,21 @@ public sealed record DiagnosisResult(DiagnosisStatus Status, string Summary, Dat
 
     /// <summary>In a survey, a line for each kind of failure that a healthy cluster has too. These don't count for the status.</summary>
     public ImmutableArray<FoldedFailures> Folded { get; init; } = [];
+
+    /// <summary>What a result without a failure does not cover; null for other results.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Scope { get; init; }
+
+    /// <summary>The results of <c>--probe</c>.</summary>
+    public ImmutableArray<ProbeResult> Probes { get; init; } = [];
+
+    /// <summary>Whether the client is one that an agent can send packets for.</summary>
+    [JsonIgnore]
+    public bool CanProbe { get; init; } = true;
+
+    /// <summary>The command that runs the experiments; null unless they could change the answer.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public Remedy? ProbeStep { get; init; }
 
     /// <summary>How to investigate further; null unless the evidence leaves the cause open.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
@@ -60,13 +74,24 @@ public sealed record Incident(Cause Cause, string Reason, DateTimeOffset? From, 
     /// <summary>An inference, as a sentence. <see cref="Reason"/> and <see cref="Evidence"/> have only what was observed.</summary>
     public string? LikelyCause { get; init; }
 
+    /// <summary>The name of the hypothesis that the facts confirm; null if none does, or if the rules or the Service say all.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Explanation { get; init; }
+
+    /// <summary>The possible causes that only <c>--probe</c> can check.</summary>
+    public ImmutableArray<string> NotChecked { get; init; } = [];
+
+    /// <summary>Whether only the present state shows it, so that it may have begun before <see cref="From"/>.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsFoundNow { get; init; }
+
+    /// <summary>A question about just one of its connections; null if its client can't be probed.</summary>
+    [JsonIgnore]
+    public WhyQuestion? Example { get; init; }
+
     /// <summary>The events that led to it; null unless the flow tables caused it.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public EventChain? Events { get; init; }
-
-    /// <summary>For a resolver's error, the record of its last occurrence.</summary>
-    [JsonIgnore]
-    public TrafficFlow? FailedLookup { get; init; }
 
     /// <summary>Whether it affected the DNS lookup rather than the connection itself.</summary>
     [JsonPropertyName("isOfLookup")]
@@ -80,7 +105,7 @@ public sealed record Incident(Cause Cause, string Reason, DateTimeOffset? From, 
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public NoiseKind? FoldedAs { get; init; }
 
-    /// <summary>In a survey, when one of its connections last succeeded before its end; null if none did.</summary>
+    /// <summary>When one of its connections last succeeded before its end; null if none did.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public DateTimeOffset? LastSuccess { get; init; }
 
@@ -99,6 +124,7 @@ public sealed record Incident(Cause Cause, string Reason, DateTimeOffset? From, 
     [JsonIgnore]
     public string PeriodText => (From, To) switch
     {
+        _ when IsFoundNow => "now",
         ({ } from, { } to) => $"from {DiagnosisText.Time(from)} to {DiagnosisText.Time(to)}",
         ({ } from, null) => $"since {DiagnosisText.Time(from)}",
         (null, { } to) => $"until {DiagnosisText.Time(to)}",

@@ -19,20 +19,19 @@ internal static class Incidents
 
     /// <returns>The findings of each incident, oldest first.</returns>
     public static IEnumerable<List<RouteFinding>> Group(IEnumerable<RouteFinding> findings) =>
-        findings.GroupBy(part => (part.Finding.Cause, part.Finding.Reason)).SelectMany(GroupOverlapping).Where(IsReportable);
+        findings.GroupBy(part => part.Finding.Key).SelectMany(GroupOverlapping).Where(IsReportable);
 
     /// <summary>A denial is one incident while other policies come and go beside those that cause it. Its findings get the last one's reason.</summary>
     private static IEnumerable<Finding> WithLatestReasons(List<Finding> findings)
     {
-        var (following, reasons) = (new Dictionary<(Leg?, DateTimeOffset), Finding>(), new Dictionary<Finding, string>(ReferenceEqualityComparer.Instance));
+        var (following, latest) = (new Dictionary<(Leg?, DateTimeOffset), Finding>(), new Dictionary<Finding, Finding>(ReferenceEqualityComparer.Instance));
         foreach (var denial in findings.Where(finding => !finding.IsolatingPolicies.IsEmpty).OrderByDescending(finding => finding.Period.From))
         {
             var next = following.GetValueOrDefault((denial.Leg, denial.Period.To));
-            reasons[denial] = next is not null && next.IsolatingPolicies.Intersect(denial.IsolatingPolicies).Any() ? reasons[next] : denial.Reason;
+            latest[denial] = next is not null && next.IsolatingPolicies.Intersect(denial.IsolatingPolicies).Any() ? latest[next] : denial;
             following[(denial.Leg, denial.Period.From)] = denial;
         }
-        return findings.Select(finding => reasons.GetValueOrDefault(finding, finding.Reason) is var reason && reason != finding.Reason
-            ? finding with { Reason = reason } : finding);
+        return findings.Select(finding => latest.TryGetValue(finding, out var last) ? finding with { Subject = last.Subject, Reason = last.Reason } : finding);
     }
 
     private static IEnumerable<List<RouteFinding>> GroupOverlapping(IEnumerable<RouteFinding> parts)
@@ -63,20 +62,32 @@ internal static class Incidents
         // The same attempt is recorded as unanswered on the client's node, and as denied on the target's.
         var attempts = parts.GroupBy(part => (part.Route.Source, part.Route.Protocol, part.Finding.Leg?.Address, part.Finding.Leg?.Port),
                 part => part.Finding.Failures)
-            .Sum(group => group.SelectMany(failures => failures).GroupBy(a => a.Node).Select(Attempt.CountDistinct).DefaultIfEmpty().Max());
+            .Sum(group => group.SelectMany(failures => failures).GroupBy(a => a.Flow.Lookup is null ? a.Node : default)
+                .Select(Attempt.CountDistinct).DefaultIfEmpty().Max());
         string?[] evidence =
         [
-            parts[0].Finding.Origin, PodReplacement.DescribeStart(parts[0]), .. latest.Finding.Evidence, DescribeScope(parts, period),
+            parts[0].Finding.Origin, PodReplacement.DescribeStart(parts[0]),
+            latest.Finding.WasMasked ? "It would have been denied before too, but the packets did not get that far." : null,
+            .. latest.Finding.Evidence, DescribeScope(parts, period),
             DescribeCounts(parts, period, attempts),
         ];
         return new Incident(latest.Finding.Cause, latest.Finding.Reason, period.From < since ? null : period.From, period.IsOpen ? null : period.To, attempts,
-            [.. parts.Select(p => $"{p.Plan.Connection.Source.Name} → {p.Plan.Connection.Target.Name} ({p.Route.PortName})").Distinct()],
-            ChangesOf(parts), [.. evidence.OfType<string>()], period.IsOpen ? latest.Finding.Remedy : null)
+            [.. parts.SelectMany(part => part.Connections).Distinct()], ChangesOf(parts), [.. evidence.OfType<string>()], period.IsOpen ? latest.Finding.Remedy
+                : null)
         {
             LikelyCause = latest.Finding.LikelyCause,
+            Explanation = latest.Finding.Explanation,
+            NotChecked = latest.Finding.NotChecked,
+            IsFoundNow = parts.TrueForAll(part => part.Finding.IsFoundNow),
+            IsDnsFailure = latest.Finding.Cause == Cause.Lookup,
+            Example = latest.Question,
             Events = parts[0].Finding.Events,
-            IsToResolver = parts.TrueForAll(part => part.Route.Port == DnsLayout.DnsPort),
+            IsToResolver = parts.TrueForAll(part => part.Route.Port == DnsLayout.DnsPort && part.Plan.Role != PlanRole.Lookup),
             HadAttempts = attempts > 0 || LiesBetweenFailures(parts, period),
+            LastSuccess = parts.Select(part => part.Plan).Distinct().SelectMany(plan => plan.Routes)
+                .Where(route => (route.Source.IsV6, route.Protocol, route.Port) == (latest.Route.Source.IsV6, latest.Route.Protocol, latest.Route.Port))
+                .SelectMany(route => route.Attempts, (_, p) => p.Attempt).Where(a => a is { IsSuccess: true, IsProbe: false } && a.Time < period.To)
+                .Max(success => (DateTimeOffset?)success.Time),
             LastFailure = parts.SelectMany(part => part.Finding.Failures).Max(failure => (DateTimeOffset?)failure.Time),
         };
     }
@@ -130,9 +141,18 @@ internal static class Incidents
         _ => TrafficOutcomes.NameOf(outcome.Value),
     };
 
-    private static string DescribeCounts(List<RouteFinding> parts, Period period, long attempts)
+    private static string? DescribeCounts(List<RouteFinding> parts, Period period, long attempts)
     {
         var failures = parts.SelectMany(part => part.Finding.Failures).ToList();
+        if (failures is [.., { IsProbe: true } probe] && failures.TrueForAll(failure => failure.IsProbe))
+            return probe.Flow.Lookup is null ? $"The probe was {DescribeOutcome(probe.Outcome)}."
+                : $"The resolver {probe.Flow.Target.Address} gave the probe this answer.";
+        if (failures is [.., { Flow.Lookup: not null } last])
+            return $"The resolver {last.Flow.Target.Address} gave this answer {DiagnosisText.Count(attempts, "time")}, last at "
+                + $"{DiagnosisText.Time(last.Time)}.";
+        // Such a finding says itself what shows it.
+        if (parts.TrueForAll(part => (part.Finding.Symptom & Symptom.NoFailure) != 0) && failures.Count == 0)
+            return null;
         var successes = parts.SelectMany(part => part.Route.Attempts.Where(p => p.Attempt.IsSuccess && part.Finding.AppliesTo(p.Leg)), (_, p) => p.Attempt)
             .ToList();
         var successesDuring = Attempt.CountDistinct(successes.Where(attempt => period.Contains(attempt.Time, -Attempt.Tolerance)));
@@ -164,4 +184,14 @@ internal static class Incidents
     }
 }
 
-internal sealed record RouteFinding(RoutePlan Plan, ClientRoute Route, Finding Finding);
+internal sealed record RouteFinding(RoutePlan Plan, ClientRoute Route, Finding Finding)
+{
+    public string Connection => $"{Plan.Connection.Source.Name} → {Plan.Connection.Target.Name} ({Route.PortName})";
+
+    public IEnumerable<string> Connections => Plan.Role != PlanRole.Lookup ? [Connection]
+        : Finding.Failures.Select(error => $"{error.Flow.Source.WorkloadName} → {error.Flow.Lookup!.Name}");
+
+    /// <summary>Null unless a pod's failed attempts to an address show it.</summary>
+    public WhyQuestion? Question => Route.Client.Pod is { } pod && Finding.Failures is [.., { Flow.Lookup: null } last]
+        ? new WhyQuestion(pod, $"{last.Flow.RequestedAddress}", null, Route.Protocol, Route.Port == 0 ? null : Route.Port) : null;
+}

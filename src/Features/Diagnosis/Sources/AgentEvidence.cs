@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Net;
 using System.Net.Sockets;
+using System.Text.Json.Serialization.Metadata;
 using Fabric.CommandLine;
 using Fabric.CommandLine.Sources;
 using Fabric.Messages;
@@ -24,11 +25,13 @@ internal sealed class AgentEvidence(AgentClient agent, ClusterHistory history, I
         history.Members.Members.OrderBy(m => m.IsFormer).DistinctBy(m => m.Node).ToDictionary(m => m.Node);
 
     private readonly ConcurrentDictionary<NodeName, RestoredNode> _restored = [];
+    private readonly NodeClocks _clocks = new();
 
     public override bool IsLive => true;
 
-    public override IEnumerable<string> Gaps => _restored.OrderBy(node => node.Key)
-        .SelectMany(node => node.Value.Gaps, (node, gap) => $"node {node.Key}: {gap}").Concat(history.Gaps).Select(DiagnosisText.Sentence);
+    public override IEnumerable<EvidenceGap> Gaps => _restored.OrderBy(node => node.Key)
+        .SelectMany(node => node.Value.Gaps, (node, gap) => gap with { Text = $"node {node.Key}: {gap}" }).Concat(history.Gaps).Select(EvidenceGap.Of)
+        .Concat(_clocks.Gaps(LocalNode));
 
     /// <exception cref="CommandException">The agent does not answer.</exception>
     public static async Task<AgentEvidence> ConnectAsync(
@@ -67,6 +70,22 @@ internal sealed class AgentEvidence(AgentClient agent, ClusterHistory history, I
     public override ImmutableArray<RestoredPeriod> PeriodsOf(NodeName node) => _restored.GetValueOrDefault(node)?.Periods ?? [];
 
     public override Task<NodeName?> FindAnnouncerAsync(IpAddress address) => QuerySubject.FindAnnouncerAsync(agent, address, Cancellation);
+
+    public override async Task<T> RequestAsync<T>(NodeName node, string path, JsonTypeInfo<T> json)
+    {
+        var member = node == LocalNode ? null : _members.GetValueOrDefault(node);
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(Cancellation);
+        if (member is { State: "unreachable" or "down" })
+            timeout.CancelAfter(s_shortTimeout);
+        try
+        {
+            return (await agent.GetAsync(PathOn(node, path), json, timeout.Token)).Answer;
+        }
+        catch (OperationCanceledException) when (!Cancellation.IsCancellationRequested)
+        {
+            throw new CommandException(ExitCode.Unreachable, $"it is {member!.State}: {member.Reason}");
+        }
+    }
 
     public void Dispose()
     {
@@ -121,18 +140,11 @@ internal sealed class AgentEvidence(AgentClient agent, ClusterHistory history, I
 
     private async Task<T> QueryAgentAsync<T>(NodeName node, EvidenceRoute<T> route, EvidenceQuery query)
     {
-        var member = node == LocalNode ? null : _members.GetValueOrDefault(node);
-        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(Cancellation);
-        if (member is { State: "unreachable" or "down" })
-            timeout.CancelAfter(s_shortTimeout);
-        try
-        {
-            return (await agent.GetAsync(PathOn(node, $"{route.Path}?{query.ToQueryString()}"), route.Json, timeout.Token)).Answer;
-        }
-        catch (OperationCanceledException) when (!Cancellation.IsCancellationRequested)
-        {
-            throw new CommandException(ExitCode.Unreachable, $"it is {member!.State}: {member.Reason}");
-        }
+        var asked = DateTimeOffset.UtcNow;
+        var answer = await RequestAsync(node, $"{route.Path}?{query.ToQueryString()}", route.Json);
+        if (answer is NodeAnswer { Now: { } now })
+            _clocks.Add(node, now, new Period(asked, DateTimeOffset.UtcNow));
+        return answer;
     }
 
     private async Task<ImmutableArray<ConnectionEnd>> ListPodsAsync(string ns)

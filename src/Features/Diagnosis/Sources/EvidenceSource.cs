@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
+using System.Text.Json.Serialization.Metadata;
 using Fabric.Actors;
 using Fabric.CommandLine;
 using Fabric.CommandLine.Sources;
@@ -62,6 +63,9 @@ internal abstract class EvidenceSource(ImmutableArray<KnownNode> nodes, Evidence
     /// <summary>Whether the evidence comes from running agents.</summary>
     public virtual bool IsLive => false;
 
+    /// <summary>Whether the query is about the present, so that the state of a node or a pod is evidence too.</summary>
+    public bool IsPresent => IsLive && range.Until is null;
+
     /// <summary>The scope of a user who may see only one namespace (a team); null if the result may show the whole cluster.</summary>
     public TeamScope? Team => _team?.Scope;
 
@@ -76,8 +80,8 @@ internal abstract class EvidenceSource(ImmutableArray<KnownNode> nodes, Evidence
     /// <summary>The nodes that did not respond, or whose newest evidence is missing, each with the reason.</summary>
     public IReadOnlyDictionary<NodeName, string> MissingNodes => _missing;
 
-    /// <summary>A warning for each gap in the history of a deleted, reinstalled or archived node.</summary>
-    public virtual IEnumerable<string> Gaps => [];
+    /// <summary>A warning for each gap in the history of a deleted, reinstalled or archived node, and for each clock that is off.</summary>
+    public virtual IEnumerable<EvidenceGap> Gaps => [];
 
     /// <summary>Selects, from an address's successive owners, the node that had it at a given time.</summary>
     public static KnownNode? OwnerAt(List<KnownNode> owners, DateTimeOffset time) => owners.Find(node => !(node.LeftAt < time)) ?? owners.LastOrDefault();
@@ -173,6 +177,31 @@ internal abstract class EvidenceSource(ImmutableArray<KnownNode> nodes, Evidence
     /// <summary>The pods that the Kubernetes API has now; none if it can't be asked.</summary>
     public virtual Task<ImmutableArray<ConnectionEnd>> CurrentPodsAsync(string ns) => Task.FromResult(ImmutableArray<ConnectionEnd>.Empty);
 
+    /// <summary>The present network of a pod or a node, towards a peer.</summary>
+    /// <param name="address">The end's own address.</param>
+    /// <param name="server">The port of which its sockets are read.</param>
+    /// <param name="traces">Whether to wait a moment for packets that its firewall drops.</param>
+    /// <returns>Null if it can't be read, or is hidden from the user.</returns>
+    public Task<NetworkView?> ViewAsync(
+        ConnectionEnd end, IpAddress address, IpAddress peer, (PacketProtocol Protocol, ushort Port)? server = null, bool traces = false)
+    {
+        if (end is not { Node: { } node, Period.IsOpen: true, Network: null } || Team?.Owns(end.Pod) == false)
+            return Task.FromResult<NetworkView?>(null);
+        var port = server is var (protocol, number) ? $"&protocol={(byte)protocol}&port={number}" : "";
+        var query = $"address={address}&peer={peer}{port}{(end.Pod is null ? "&host=true" : "")}{(traces ? "&trace=true" : "")}";
+        return AskAgentAsync(node, $"{EvidenceRoutes.NetworkPath}?{query}", EvidenceResultJson.Default.NetworkView);
+    }
+
+    /// <returns>Null if the Kubernetes API can't be asked, or the namespace is hidden from the user.</returns>
+    public Task<SelectedPods?> SelectPodsAsync(string ns, string selector) => IsHidden(ns) ? Task.FromResult<SelectedPods?>(null) : AskAgentAsync(LocalNode,
+        $"{EvidenceRoutes.SelectedPodsPath}?namespace={Uri.EscapeDataString(ns)}&selector={Uri.EscapeDataString(selector)}",
+        EvidenceResultJson.Default.SelectedPods);
+
+    /// <summary>Requests an admin route of a node's agent.</summary>
+    /// <exception cref="CommandException">It does not answer, or refuses.</exception>
+    public virtual Task<T> RequestAsync<T>(NodeName node, string path, JsonTypeInfo<T> json) =>
+        throw new CommandException(ExitCode.Unreachable, "it needs the running agents, and only their files could be read");
+
     /// <summary>The addresses that a name has now; none if that is not known.</summary>
     public virtual Task<IpAddress[]> ResolveDnsAsync(string name) => Task.FromResult<IpAddress[]>([]);
 
@@ -203,6 +232,25 @@ internal abstract class EvidenceSource(ImmutableArray<KnownNode> nodes, Evidence
 
     protected abstract Task<string> FindJournalAsync(NodeName node);
 
+    /// <summary>Reads a present state. An agent of the last release lacks these routes, so a failure does not make its node missing.</summary>
+    private Task<T?> AskAgentAsync<T>(NodeName node, string path, JsonTypeInfo<T> json)
+        where T : class
+    {
+        return !IsPresent || _missing.ContainsKey(node) ? Task.FromResult<T?>(null) : (Task<T?>)_responses.GetOrAdd((node, path), _ => AskAsync());
+
+        async Task<T?> AskAsync()
+        {
+            try
+            {
+                return await RequestAsync(node, path, json);
+            }
+            catch (CommandException)
+            {
+                return null;
+            }
+        }
+    }
+
     private void AddAddresses(Func<NodeName, IEnumerable<IpAddress>> addressesOf) =>
         nodes = [.. nodes.Select(node => node with { Addresses = [.. node.Addresses.Union(addressesOf(node.Name))] })];
 
@@ -223,8 +271,8 @@ internal abstract class EvidenceSource(ImmutableArray<KnownNode> nodes, Evidence
     private async Task<IEnumerable<NodeName>> NodesOfAsync(string ns)
     {
         var all = nodes.Select(node => node.Name).Distinct();
-        return IsLargeCluster && await SearchIndexAsync(ns, "") is { } indexed
-            ? all.Intersect(indexed.Concat((await CurrentPodsAsync(ns)).Select(pod => pod.Node).OfType<NodeName>()))
+        return IsLargeCluster
+            ? all.Intersect((await SearchIndexAsync(ns, "") ?? []).Concat((await CurrentPodsAsync(ns)).Select(pod => pod.Node).OfType<NodeName>()))
             : all;
     }
 

@@ -10,6 +10,12 @@ namespace Fabric.Diagnosis;
 internal sealed class FileEvidence(Dictionary<NodeName, string> journals, ImmutableArray<KnownNode> nodes, EvidenceQuery range, DateTimeOffset now,
     CancellationToken cancellationToken) : EvidenceSource(nodes, range, now, cancellationToken)
 {
+    /// <summary>Why the files are read although an agent runs; null if none was asked.</summary>
+    public string? AgentFault { get; set; }
+
+    public override IEnumerable<EvidenceGap> Gaps =>
+        AgentFault is null ? [] : [EvidenceGap.Always($"Only this node's files were read, because {AgentFault}.")];
+
     /// <param name="range">Computes the time range, given the time of the newest evidence.</param>
     public static async Task<FileEvidence> OpenAsync(
         IReadOnlyList<(NodeName Node, string Journal)> journals, Func<DateTimeOffset, EvidenceQuery> range, CancellationToken cancellationToken)

@@ -54,10 +54,12 @@ internal sealed class RestoredEvidence(RestoredNode node, DateTimeOffset? leftAt
             (T)(object)new PodList(MergePods(first.Pods, second.Pods, start), MergePods(first.HostPods ?? [], second.HostPods ?? [], start)),
         (ResolvedName first, ResolvedName second) => (T)(object)new ResolvedName([.. first.Answers, .. second.Answers]),
         (NodeEvidence first, NodeEvidence second) => (T)(object)new NodeEvidence(MergePods(first.Pods, second.Pods, start), second.LabeledPods,
-            [.. first.Faults, .. second.Faults], [.. first.Changes, .. second.Changes], [.. first.Scans, .. second.Scans], first.Gaps)
+            [.. first.Faults, .. second.Faults], [.. first.Changes, .. second.Changes], [.. first.Scans, .. second.Scans])
         {
             PodStates = [.. first.PodStates, .. second.PodStates], Errors = [.. first.Errors, .. second.Errors],
-            Routes = [.. first.Routes, .. second.Routes],
+            Routes = [.. first.Routes, .. second.Routes], Gaps = first.Gaps, HostChanges = [.. first.HostChanges, .. second.HostChanges],
+            PathLosses = [.. first.PathLosses, .. second.PathLosses], FirewallDrops = [.. first.FirewallDrops, .. second.FirewallDrops],
+            BridgeDrops = [.. first.BridgeDrops, .. second.BridgeDrops], RefusedPods = [.. first.RefusedPods, .. second.RefusedPods],
         },
         _ => later,
     };

@@ -13,18 +13,15 @@ internal sealed class ClientHistory
 
     private readonly ILookup<IpAddress, ConnectionEnd> _pods;
     private readonly ILookup<string, Attempt> _byClient;
-    private readonly ILookup<(string Client, bool IsV6, byte Protocol, string Destination, ushort Port), Attempt> _byDestination;
+    private readonly ILookup<Destination, Attempt> _byDestination;
 
     public ClientHistory(IEnumerable<ConnectionEnd> pods, IReadOnlyCollection<Attempt> successes)
     {
         _pods = pods.SelectMany(pod => pod.Addresses, (pod, address) => (pod, address)).ToLookup(p => p.address, p => p.pod);
-        _byClient = successes.ToLookup(success => WorkloadOf(success.Flow.Source));
-        _byDestination = successes.GroupBy(success => success.Flow).SelectMany(flow => KeysOf(flow.Key), (flow, key) => (flow, key))
+        _byClient = successes.ToLookup(success => Destination.WorkloadOf(success.Flow.Source));
+        _byDestination = successes.GroupBy(success => success.Flow).SelectMany(flow => Destination.AllOf(flow.Key), (flow, key) => (flow, key))
             .SelectMany(p => p.flow, (p, success) => (p.key, success)).ToLookup(p => p.key, p => p.success);
     }
-
-    /// <summary>Names an end as the rest of a diagnosis does. A flow record has a pod's own name as its workload if the owner was not recognized.</summary>
-    public static string WorkloadOf(TrafficEnd end) => end.Pod is null ? end.WorkloadName : Workloads.FromPodName($"{end}");
 
     /// <summary>Reads the records of all pods of the failing workloads, because the pod that worked may have been replaced.</summary>
     public static async Task<ClientHistory> ReadAsync(EvidenceSource source, List<Attempt> failures)
@@ -35,48 +32,32 @@ internal sealed class ClientHistory
         var namespaces = flows.SelectMany(p => new[] { p.Flow.Source.Namespace, p.Flow.Target.Namespace }).OfType<string>().Distinct()
             .Order(StringComparer.Ordinal).ToImmutableArray();
         var pods = namespaces.IsEmpty ? [] : (await new NameResolver(source).ListPodsAsync(namespaces.Length > MaxNamespaces ? [] : namespaces)).ToList();
-        var workloads = flows.Select(p => WorkloadOf(p.Flow.Source)).ToHashSet();
+        var workloads = flows.Select(p => Destination.WorkloadOf(p.Flow.Source)).ToHashSet();
         var clients = pods.Where(pod => pod.Node is not null && workloads.Contains(Workloads.FromPodName($"{pod}")))
             .SelectMany(pod => pod.Addresses, (pod, address) => (Node: pod.Node!.Value, Address: address))
             .Concat(flows.Select(p => (p.Node, p.Flow.Source.Address))).ToLookup(p => p.Node, p => p.Address);
         var records = await source.QueryAsync(
             clients.Select(node => node.Key), EvidenceRoutes.Attempts, node => RoutePlanner.QueryFor(source.Range, clients[node]));
         // Nodes also send the minutes before the range, in which a short range has its last success.
-        var range = source.Range with { Since = source.Range.Since - OutcomeFindings.MaxGap };
+        var range = source.Range with { Since = source.Range.Since - Attempt.MaxGap };
         return new ClientHistory(pods, [.. Attempt.Extract(records, range).Where(attempt => attempt.IsSuccess)]);
     }
 
     /// <summary>A workload's successes with any destination.</summary>
-    public IEnumerable<Attempt> SuccessesOf(TrafficEnd client) => _byClient[WorkloadOf(client)];
+    public IEnumerable<Attempt> SuccessesOf(TrafficEnd client) => _byClient[Destination.WorkloadOf(client)];
 
     /// <summary>The successes of the same workload with the same destination, port and IP family, oldest first.</summary>
     public List<Attempt> SuccessesLike(IEnumerable<Attempt> attempts) =>
     [
-        .. attempts.Select(attempt => attempt.Flow).Distinct().SelectMany(KeysOf).Distinct().SelectMany(key => _byDestination[key])
+        .. attempts.Select(attempt => attempt.Flow).Distinct().SelectMany(Destination.AllOf).Distinct().SelectMany(key => _byDestination[key])
             .Distinct().OrderBy(success => success.Time),
     ];
 
     /// <summary>When the client's workload last connected to the name that it failed to look up; null if it never did.</summary>
     public DateTimeOffset? LastUseOfName(TrafficFlow lookup) => SuccessesOf(lookup.Source)
-        .Where(success => success.Flow.Target.Domains.Contains(lookup.Lookup!.Name)
-            || success.Flow.Service?.Name?.Split('/') is [var ns, var name] && lookup.Lookup.Name.StartsWith($"{name}.{ns}.", StringComparison.Ordinal))
+        .Where(success => Destination.NamesOf(success.Flow).Intersect(Destination.NamesOf(lookup)).Any())
         .Max(success => (DateTimeOffset?)success.Time);
 
     /// <returns>Null if no known pod had the address then.</returns>
     public ConnectionEnd? PodAt(IpAddress address, DateTimeOffset time) => _pods[address].LastOrDefault(pod => pod.Period.Contains(time, Attempt.Tolerance));
-
-    /// <summary>Every name of a flow's destination. A failed attempt may lack some: it reached no endpoint, or its record has no Service.</summary>
-    private static IEnumerable<(string, bool, byte, string, ushort)> KeysOf(TrafficFlow flow)
-    {
-        var requestedPort = flow.Service?.Port ?? flow.Port;
-        (string? Name, ushort Port)[] destinations =
-        [
-            ($"{flow.RequestedAddress}", requestedPort), ($"{flow.Target.Address}", flow.Port),
-            (flow.Service?.Name is { } service ? $"Service {service}" : null, requestedPort),
-            (flow.Target.Pod is null ? null : WorkloadOf(flow.Target), flow.Port),
-            .. flow.Target.QueriedNames.Select(name => ((string?)name, requestedPort)),
-        ];
-        return destinations.Where(destination => destination.Name is not null).Distinct()
-            .Select(destination => (WorkloadOf(flow.Source), flow.Source.Address.IsV6, flow.Protocol, destination.Name!, destination.Port));
-    }
 }

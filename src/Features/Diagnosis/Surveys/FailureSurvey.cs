@@ -81,7 +81,7 @@ internal sealed class FailureSurvey(EvidenceSource source, string scope, Func<At
 
         bool MatchesDomain(TrafficFlow flow) => target.Domain is { } domain && (flow.Lookup?.Name == domain || flow.Target.Domains.Contains(domain))
             || flow.Lookup is { } lookup && target.Service is { Versions: [.., var last] }
-                && ClusterNames.Means(lookup.Name, flow.Source.Namespace, last.Service);
+                && ClusterName.Means(lookup.Name, flow.Source.Namespace, last.Service);
     }
 
     private static Func<Attempt, bool> AddressFilter(IEnumerable<ConnectionEnd> ends)
@@ -109,9 +109,10 @@ internal sealed class FailureSurvey(EvidenceSource source, string scope, Func<At
         var records = await source.QueryAsync(source.Nodes.Select(node => node.Name), EvidenceRoutes.Attempts, _ => source.Range with { OnlyFailed = true });
         var failed = Deduplicate([.. Attempt.Extract(records, source.Range)]).Where(filter).ToList();
         var notes = records.SelectMany(node => node.Value.Gaps, (node, gap) => (node.Key.Value, gap)).GroupBy(p => p.gap, p => p.Value)
-            .Select(group => $"{(group.Count() == 1 ? "Node" : "Each of the nodes")} {DiagnosisText.List(group)}: {group.Key}.").ToList();
+            .Select(same => same.Key with { Text = $"{(same.Count() == 1 ? "Node" : "Each of the nodes")} {DiagnosisText.List(same)}: {same.Key.Text}." })
+            .ToList();
         var (insidePods, podNotes) = await PodErrors.ReadAsync(source, nodes, Subjects);
-        notes.AddRange(podNotes);
+        notes.AddRange(podNotes.Select(EvidenceGap.Always));
         var history = await ClientHistory.ReadAsync(source, failed);
         var connections = SurveyedConnection.Group(
             Deduplicate([.. failed.Where(attempt => attempt.Flow.Lookup is null), .. await FindAtRiskAsync(nodes, records, notes)]), history);
@@ -121,14 +122,14 @@ internal sealed class FailureSurvey(EvidenceSource source, string scope, Func<At
         var diagnosed = new OrderedDictionary<RoutePlan, SurveyedConnection>(ReferenceEqualityComparer.Instance);
         foreach (var connection in candidates.Take(MaxConnections))
             diagnosed.Add(await new RoutePlanner(source, MaxSamples).PlanAsync(await ConnectionOfAsync(connection.Attempts)), connection);
-        var gaps = diagnosed.Count > 0 ? await Investigation.RunAsync(source, [.. diagnosed.Keys]) : [];
+        var errors = LookupErrors.Plan(failed, [], source.EndTime);
+        var investigation = diagnosed.Count + errors.Count > 0 ? await Investigation.ReadAsync(source, [.. diagnosed.Keys]) : null;
+        await (investigation?.ExplainAsync([.. diagnosed.Keys, .. errors], question: null) ?? Task.CompletedTask);
         foreach (var route in diagnosed.Keys.SelectMany(plan => plan.Routes))
             EndAbandonedAddresses(route);
 
-        var (ranked, folded) = ranking.Rank(diagnosed, connections, failed);
-        ImmutableArray<Incident> incidents =
-            [.. (await ClusterNames.ExplainAsync(source, ranked)).Concat(insidePods)
-                .OrderBy(incident => (incident.To is not null, incident.FoldedAs is not null))];
+        var (ranked, folded) = ranking.Rank(diagnosed, connections, errors);
+        ImmutableArray<Incident> incidents = [.. ranked.Concat(insidePods).OrderBy(incident => (incident.To is not null, incident.FoldedAs is not null))];
         var unfolded = candidates.FindAll(connection => !folded.Any(line => line.Kind == connection.Noise));
         var prominent = incidents.RemoveAll(incident => incident.FoldedAs is not null);
         var (status, summary) = Summarize(prominent, isComplete: source.MissingNodes.Count == 0 && records.Values.All(node => node.HasRecords),
@@ -145,7 +146,7 @@ internal sealed class FailureSurvey(EvidenceSource source, string scope, Func<At
             Folded = folded,
             MinorNotes = candidates.Skip(MaxConnections).Intersect(unfolded).Any() ? [] : truncation,
         };
-        return EvidenceGap.AddTo(result, [.. notes.Select(EvidenceGap.Parse), .. gaps, .. source.Gaps.Select(EvidenceGap.Parse)]);
+        return Caveats.AddTo(result, [.. notes, .. investigation?.Gaps ?? [], .. source.Gaps]);
     }
 
     /// <summary>Ends each finding about a removed pod's address when the client stops using it. The address itself never works again.</summary>
@@ -159,11 +160,11 @@ internal sealed class FailureSurvey(EvidenceSource source, string scope, Func<At
     }
 
     /// <summary>Finds the connections that normally pass through faulty nodes, because some faults leave no record of failed attempts.</summary>
-    private async Task<IEnumerable<Attempt>> FindAtRiskAsync(IEnumerable<NodeName> nodes, Dictionary<NodeName, NodeAttempts> records, List<string> notes)
+    private async Task<IEnumerable<Attempt>> FindAtRiskAsync(IEnumerable<NodeName> nodes, Dictionary<NodeName, NodeAttempts> records, List<EvidenceGap> notes)
     {
         var faulty = nodes.Distinct().Where(node => records.GetValueOrDefault(node)?.HasFaults == true).ToList();
         if (faulty.Count > MaxFaultyNodes)
-            notes.Add($"{faulty.Count} nodes have recorded faults, and {MaxFaultyNodes} of them were examined.");
+            notes.Add(EvidenceGap.Always($"{faulty.Count} nodes have recorded faults, and {MaxFaultyNodes} of them were examined."));
         var evidence = await source.QueryAsync(faulty.Take(MaxFaultyNodes), EvidenceRoutes.Node, _ => source.Range);
         return Attempt.Extract(await source.QueryAsync(evidence.Keys, EvidenceRoutes.Attempts, _ => source.Range), source.Range)
             .Where(a => a.IsSuccess && filter(a)

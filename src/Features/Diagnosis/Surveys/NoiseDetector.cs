@@ -57,7 +57,7 @@ internal sealed class NoiseDetector(ClientHistory history, DateTimeOffset end)
         if (failed.Source.Address.IsV6 == other.Source.Address.IsV6)
             return areExternal && haveSameName;
         var isSameServer = failed.Service?.Name is { } service ? service == other.Service?.Name
-            : failed.Target.Pod is not null && ClientHistory.WorkloadOf(failed.Target) == ClientHistory.WorkloadOf(other.Target);
+            : failed.Target.Pod is not null && Destination.WorkloadOf(failed.Target) == Destination.WorkloadOf(other.Target);
         // Without recorded names, only the port and the time connect the two. Clients try IPv6 first.
         var mayBeSameHost = areExternal && failed.Source.Address.IsV6 && (failed.Target.Domain ?? other.Target.Domain) is null;
         return haveSameName || isSameServer || mayBeSameHost;

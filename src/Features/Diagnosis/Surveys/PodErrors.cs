@@ -1,3 +1,4 @@
+using Fabric.Diagnosis.Causes;
 using Fabric.FlowRecords;
 using Fabric.Messages;
 using Fabric.Policy;
@@ -16,16 +17,32 @@ internal static class PodErrors
         EvidenceSource source, IEnumerable<NodeName> nodes, HashSet<IpAddress> subjects)
     {
         var evidence = await source.QueryAsync(subjects.Count == 0 ? [] : nodes.Distinct().Take(MaxNodes), EvidenceRoutes.Node, _ => source.Range);
-        var errors = new NetworkErrorFindings(source, evidence);
+        var facts = new Facts(source, evidence);
         var pods = evidence.Values.SelectMany(node => node.Pods).Where(pod => pod.Period.IsOpen && subjects.Overlaps(pod.Addresses)).ToList();
         var toLocalhost = from pod in pods
-                          from current in errors.CurrentErrorsOf(pod).Where(error => error.Kind == NetworkErrorKind.Localhost).DistinctBy(error => error.Port)
-                          from error in errors.ErrorsOf(pod, Period.Always).Where(error => (error.Kind, error.Port) == (current.Kind, current.Port))
+                          from current in facts.CurrentErrorsOf(pod).Where(error => error.Kind == NetworkErrorKind.Localhost).DistinctBy(error => error.Port)
+                          from error in facts.ErrorsOf(pod, Period.Always).Where(error => (error.Kind, error.Port) == (current.Kind, current.Port))
                           group error by (Workload: Workloads.FromPodName($"{pod}"), error.Port) into port
                           where port.Sum(error => error.Count) >= MinAttempts
                           select Localhost(port.Key.Workload, [.. port]);
-        return ([.. toLocalhost], [.. pods.SelectMany(pod => Describe([.. errors.CurrentErrorsOf(pod)], $"{pod}")).Take(MaxNotes)]);
+        var uncarried = from pod in pods
+                        from current in UncarriedPackets.DropsOf(facts, pod).Where(drop => !UncarriedPackets.IsDiscovery(drop)).DistinctBy(KindOf)
+                        from drop in facts.ErrorsOf(pod, Period.Always).Where(drop => KindOf(drop) == KindOf(current))
+                        group drop by (Workload: Workloads.FromPodName($"{pod}"), Kind: KindOf(drop)) into same
+                        where same.Sum(drop => drop.Count) >= MinAttempts
+                        select Uncarried(same.Key.Workload, [.. same]);
+        return ([.. toLocalhost, .. uncarried.Take(MaxNotes)], [.. pods.SelectMany(pod => Describe([.. facts.CurrentErrorsOf(pod)], $"{pod}")).Take(MaxNotes)]);
     }
+
+    private static (NetworkErrorKind, IpAddress?, ushort) KindOf(NetworkError drop) => (drop.Kind, drop.Sender ?? drop.Peer, drop.Port);
+
+    private static Incident Uncarried(string workload, List<NetworkError> drops) =>
+        new(Cause.Dropped, UncarriedPackets.ReasonOf(drops[^1]), drops.Min(drop => drop.First), null, drops.Sum(drop => drop.Count),
+            [$"{workload} → {drops[^1].Peer}"], [], [$"The last of them was dropped at {DiagnosisText.Time(drops.Max(drop => drop.Last))}."],
+            UncarriedPackets.RemedyFor(drops[^1]))
+        {
+            Explanation = new UncarriedPackets().Name,
+        };
 
     private static Incident Localhost(string workload, List<NetworkError> errors)
     {
@@ -41,6 +58,6 @@ internal static class PodErrors
         };
     }
 
-    private static IEnumerable<string> Describe(List<NetworkError> errors, string pod) => NetworkErrorFindings.Describe(errors, pod)
+    private static IEnumerable<string> Describe(List<NetworkError> errors, string pod) => StackErrors.Describe(errors, pod)
         .Concat(errors.Exists(error => error.Kind == NetworkErrorKind.NoRouteV4) ? [$"{pod} dials IPv4 addresses to which it has no route."] : []);
 }

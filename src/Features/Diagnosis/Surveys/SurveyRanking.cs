@@ -26,9 +26,9 @@ internal sealed class SurveyRanking(EvidenceQuery range, DateTimeOffset end, Cli
 
     /// <param name="diagnosed">The connections that were diagnosed, by their plans.</param>
     /// <param name="all">Also those that were not.</param>
-    /// <param name="failed">All failed attempts, including DNS errors.</param>
+    /// <param name="errors">The resolvers' error responses.</param>
     public (ImmutableArray<Incident> Incidents, ImmutableArray<FoldedFailures> Folded) Rank(
-        IReadOnlyDictionary<RoutePlan, SurveyedConnection> diagnosed, List<SurveyedConnection> all, List<Attempt> failed)
+        IReadOnlyDictionary<RoutePlan, SurveyedConnection> diagnosed, List<SurveyedConnection> all, List<RoutePlan> errors)
     {
         // Noise is merged separately. Otherwise a standing denial would give its date to a new one by the same policy.
         var merged = (from kind in Incidents.FindingsOf(diagnosed.Keys).GroupBy(part => NoiseOf(diagnosed[part.Plan], part.Finding))
@@ -37,7 +37,7 @@ internal sealed class SurveyRanking(EvidenceQuery range, DateTimeOffset end, Cli
                       let incident = Incidents.Merge(parts, range.Since)
                       where incident.HadAttempts || incident.Cause is Cause.Mtu or Cause.SwitchDown or Cause.ConntrackFull or Cause.NodeDown
                       select (Incident: incident with { FoldedAs = kind.Key, LastSuccess = LastSuccessOf(connections, incident) }, connections)).ToList();
-        var incidents = merged.Select(p => p.Incident).Concat(LookupIncidents(failed)).ToList();
+        var incidents = merged.Select(p => p.Incident).Concat(LookupIncidents(errors)).ToList();
         var hasOutage = incidents.Exists(incident => incident is { To: null, FoldedAs: null, LastSuccess: not null });
         var denied = merged.Where(p => p.Incident.FoldedAs == NoiseKind.AlwaysDenied).SelectMany(p => p.connections).ToHashSet();
         var noise = all.GroupBy(c => denied.Contains(c) ? NoiseKind.AlwaysDenied : c.Noise).Where(kind => IsFolded(kind.Key)).OrderBy(kind => kind.Key);
@@ -63,13 +63,10 @@ internal sealed class SurveyRanking(EvidenceQuery range, DateTimeOffset end, Cli
     private (bool, bool, bool) Urgency(DateTimeOffset? lastSuccess, DateTimeOffset? lastFailure) =>
         (lastSuccess is not null, end - lastSuccess < s_recent, lastFailure - lastSuccess > Attempt.Tolerance);
 
-    private IEnumerable<Incident> LookupIncidents(List<Attempt> failed)
-    {
-        var lastUses = failed.Select(attempt => attempt.Flow).Where(flow => flow.Lookup is not null).Distinct()
-            .ToLookup(flow => $"{flow.Source.WorkloadName} → {flow.Lookup!.Name}", history.LastUseOfName);
-        return DnsDiagnosis.ErrorIncidents(failed, [], end)
-            .Select(incident => incident with { LastSuccess = incident.Connections.SelectMany(connection => lastUses[connection]).Max() });
-    }
+    private IEnumerable<Incident> LookupIncidents(List<RoutePlan> errors) =>
+        from parts in Incidents.Group(Incidents.FindingsOf(errors))
+        let flows = parts.SelectMany(part => part.Finding.Failures, (_, error) => error.Flow).Distinct()
+        select Incidents.Merge(parts, range.Since) with { LastSuccess = flows.Max(history.LastUseOfName), LastFailure = null };
 
     private string Describe(NoiseKind kind, List<SurveyedConnection> connections)
     {

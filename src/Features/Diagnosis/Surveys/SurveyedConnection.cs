@@ -18,9 +18,9 @@ internal sealed class SurveyedConnection(List<Attempt> attempts, ClientHistory h
 
     public long FailureCount => Failures.Sum(failure => failure.Count);
 
-    public string ClientName => ClientHistory.WorkloadOf(Flow.Source);
+    public string ClientName => Destination.WorkloadOf(Flow.Source);
 
-    public string TargetName => Flow.Service is { } service ? $"Service {service}" : ClientHistory.WorkloadOf(Flow.Target);
+    public string TargetName => Flow.Service is { } service ? $"Service {service}" : Destination.WorkloadOf(Flow.Target);
 
     /// <summary>Null if the failures need attention.</summary>
     public NoiseKind? Noise { get; set; }
@@ -29,12 +29,12 @@ internal sealed class SurveyedConnection(List<Attempt> attempts, ClientHistory h
     public bool HasWorked => Successes is [var first, ..] && (Failures is not [.., var last] || first.Time <= last.Time);
 
     /// <summary>Whether it has failed lately. Successes may lie between the failures, so only a minute of them counts as a recovery.</summary>
-    public bool IsFailingAt(DateTimeOffset end) => Failures is [.., var last] && end - last.Time <= OutcomeFindings.MaxGap
+    public bool IsFailingAt(DateTimeOffset end) => Failures is [.., var last] && end - last.Time <= Attempt.MaxGap
         && !(Successes is [.., var success] && success.Time - last.Time > TimeSpan.FromMinutes(1));
 
     public static List<SurveyedConnection> Group(IEnumerable<Attempt> attempts, ClientHistory history) =>
     [
-        .. attempts.GroupBy(a => (ClientHistory.WorkloadOf(a.Flow.Source), a.Flow.Source.Address.IsV6,
+        .. attempts.GroupBy(a => (Destination.WorkloadOf(a.Flow.Source), a.Flow.Source.Address.IsV6,
                 a.Flow.Service?.Name ?? $"{a.Flow.RequestedAddress}", a.Protocol, a.RequestedPort))
             .Select(group => new SurveyedConnection([.. group], history)),
     ];

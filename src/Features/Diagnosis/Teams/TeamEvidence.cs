@@ -68,8 +68,12 @@ internal sealed class TeamEvidence(TeamScope team, TeamPeers contacts)
         // A pod that was deleted by force may outlast its namespace, on a node that is cut off.
         var earlierNames = isEarlier[true].Select(pod => pod.Name).Except(isEarlier[false].Select(pod => pod.Name)).ToHashSet();
         var changes = node.Changes.RemoveAll(change => earlierNames.Any(name => change.Object == $"Pod {team.Namespace}/{name}"));
-        return new NodeEvidence(pods, [.. isEarlier[false]], node.Faults, FilterChanges(changes), [.. scans], node.Gaps)
+        return new NodeEvidence(pods, [.. isEarlier[false]], node.Faults, FilterChanges(changes), [.. scans])
         {
+            Gaps = node.Gaps,
+            FirewallDrops = [.. node.FirewallDrops.Where(drop => drop.At >= team.Since && IsOfTeamPod(drop.Pod, drop.At))],
+            BridgeDrops = [.. node.BridgeDrops.Where(drop => drop.First >= team.Since && IsOfTeamPod(drop.Address, drop.Last))],
+            RefusedPods = [.. node.RefusedPods.Where(pod => pod.Namespace == team.Namespace && pod.At >= team.Since && !earlierNames.Contains(pod.Name))],
             PodStates = [.. node.PodStates.Where(pod => pod.Namespace == team.Namespace && pod.At >= team.Since && !earlierNames.Contains(pod.Name))],
             Lags = node.Lags, RouteConflicts = node.RouteConflicts,
             Errors = [.. node.Errors.Where(error => error.First >= team.Since
@@ -94,7 +98,10 @@ internal sealed class TeamEvidence(TeamScope team, TeamPeers contacts)
                     let tcp = (flow.Tcp ?? []).RemoveAll(bucket => !IsVisible(flow.Flow, new OutcomeCount(0, bucket.First, bucket.Last)))
                     where buckets.Length + failures.Length + tcp.Length > 0
                     select new FlowAttempts(_flows.Restrict(flow.Flow), buckets, failures, tcp);
-        return new NodeAttempts(node.HasRecords, [.. flows], node.HasRecords ? node.Gaps : ["it has no readable flow records"]) { HasFaults = node.HasFaults };
+        return new NodeAttempts(node.HasRecords, [.. flows])
+        {
+            Gaps = node.HasRecords ? node.Gaps : [EvidenceGap.Always("it has no readable flow records")], HasFaults = node.HasFaults,
+        };
     }
 
     private bool IsVisible(TrafficFlow flow, OutcomeCount attempts) => attempts.First >= team.Since

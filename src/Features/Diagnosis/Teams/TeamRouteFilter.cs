@@ -49,8 +49,8 @@ internal sealed class TeamRouteFilter(EvidenceSource source, TeamScope team, Tea
         var owner = target.Service?.Versions[^1].Service.Namespace ?? (finding.Leg?.Target ?? target.Instances.LastOrDefault())?.Namespace;
         return finding.Cause switch
         {
-            Cause.NodeDown or Cause.BrokenPath or Cause.Mtu or Cause.SwitchDown or Cause.ConntrackFull or Cause.RouteConflict or Cause.Proxy =>
-                finding with { Remedy = AdminReferral },
+            Cause.NodeDown or Cause.BrokenPath or Cause.Mtu or Cause.SwitchDown or Cause.ConntrackFull or Cause.RouteConflict or Cause.Proxy
+                or Cause.PacketLoss => finding with { Remedy = AdminReferral },
             Cause.NoPod when finding is { Leg: null, Failures: [] } && target is { Service: null, Address: { } address } =>
                 finding with { Reason = $"no pod that is known to namespace {team.Namespace} has the address {address}" },
             Cause.InsidePod or Cause.SourcePorts or Cause.OtherAddress or Cause.DnsPolicy when team.Owns(route.Client.Pod) => finding,

@@ -25,13 +25,13 @@ internal sealed class TeamRuleFindings(
             var reason = node is null
                 ? "the pod network has no path to it"
                 : $"its {(exchange.HasArrived ? "replies" : "packets")} are dropped on {node.Name}, and not by a policy";
-            return new Finding(Cause.Dropped, reason, period, leg) { Remedy = TeamRouteFilter.AdminReferral };
+            return new Finding(Cause.Dropped, RuleFindings.PlaceOfDrop(exchange), reason, period, leg) { Remedy = TeamRouteFilter.AdminReferral };
         }
 
         if (verdict.Pod.Namespace != team.Namespace)
         {
             var referral = TeamRouteFilter.TeamReferral(verdict.Pod.Namespace);
-            return new Finding(Cause.Policy, TeamFlows.DenialReason(verdict.Pod.Namespace), period, leg) { Remedy = referral };
+            return new Finding(Cause.Policy, verdict.Pod.Namespace, TeamFlows.DenialReason(verdict.Pod.Namespace), period, leg) { Remedy = referral };
         }
 
         // Show other features' remedies and notes only if the team's pod is the sender, because they reveal the sender's DNS answers.

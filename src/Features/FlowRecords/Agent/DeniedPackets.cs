@@ -22,6 +22,8 @@ internal sealed class DeniedPackets(ConnectionSums sums, ConnectionIndex index, 
     private bool _isMeterDue = true;
     private int _overflow;
 
+    public ProbeTraffic? Probes { get; init; }
+
     /// <summary>Whether the meter dropped copies when it was last read.</summary>
     public bool IsLosing { get; private set; }
 
@@ -39,6 +41,8 @@ internal sealed class DeniedPackets(ConnectionSums sums, ConnectionIndex index, 
                 continue;
             var key = new ConnectionKey(dropped.Zone, c.Protocol, c.Source, c.Target, c.Port)
                 { DropDirection = dropped.Direction, Frontend = dropped.Frontend };
+            if (Probes?.Includes(key, dropped.SourcePort) == true)
+                continue;
             index.Add(key, dropped.SourcePort);
             sums.Add(key, new TrafficCounts(IsNewAttempt(dropped, copy.At) ? 1 : 0, 0, 1, dropped.Bytes), copy.At);
             _isMeterDue = true;

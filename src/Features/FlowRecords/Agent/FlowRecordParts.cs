@@ -16,7 +16,7 @@ internal static class FlowRecordParts
     /// <summary>Adds flow records, their export and their metrics, if the options enable them.</summary>
     public static IServiceCollection AddFlowRecords(this IServiceCollection services, NodeOptions options)
     {
-        services.AddSingleton<IAdminRoutes, TrafficRoutes>();
+        services.AddSingleton<IAdminRoutes, TrafficRoutes>().AddSingleton<ProbeTraffic>();
         if (options.FlowRecords is not { } records)
             return services;
         if (options.Kubernetes is not null)

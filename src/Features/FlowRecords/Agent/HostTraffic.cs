@@ -48,6 +48,8 @@ internal sealed class HostTraffic
         return !IsBridged(key.Target) && !IsLocalOrMulticast(key.Target) && !(IsOfFabric(key) && _peers.Contains(key.Target));
     }
 
+    public bool IsOwn(IpAddress address) => _own.Contains(address);
+
     /// <summary>Whether the node connects to a pod or a Service through the bridge.</summary>
     public bool IsToCluster(in ConnectionKey key) => _own.Contains(key.Source) && !_own.Contains(key.Target) && IsBridged(key.Target);
 

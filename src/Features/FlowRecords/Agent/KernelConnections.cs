@@ -24,6 +24,7 @@ internal sealed class KernelConnections(ConnectionSums sums, OutcomeHints hints,
 
     private readonly Dictionary<ulong, (TrafficCounts Counts, int DumpNumber)> _tracked = [];
     private readonly PendingAttempts _attempts = new(sums, hints);
+    private readonly HostDirection _direction = new(HostDirection.ReadPorts, time);
     private ConntrackEvents? _events;
     private HostConnections? _table;
     private DateTimeOffset _now;
@@ -99,6 +100,10 @@ internal sealed class KernelConnections(ConnectionSums sums, OutcomeHints hints,
     private void OnCreated(ConntrackReport report)
     {
         var key = Parse(report);
+        if (IsProbe(key, report))
+            return;
+        if (report.IsEstablished)
+            Orient(ref report, ref key);
         if (key is { Zone: 0, OriginalTarget: null } && sums.LeavesPodNetwork(key))
             hints.OnForwarded(key, report.Entry.Original.SourcePort);
         if (!IsRecorded(key))
@@ -114,9 +119,10 @@ internal sealed class KernelConnections(ConnectionSums sums, OutcomeHints hints,
     {
         if (KeyOf(report) is not { } key)
             return;
+        var wasBackwards = Orient(ref report, ref key);
         if (IsAnswered(report))
             _attempts.OnReplied(IdOf(report), key, _now);
-        else if (!report.IsEstablished)
+        else if (!report.IsEstablished && !wasBackwards)
             _attempts.OnDestroyed(IdOf(report), key, report.Entry.Original.SourcePort, IsReset(report), Sampling, _now);
         _tracked.Remove(IdOf(report), out var lastDump);
         if (CountsOf(report).IncreaseSince(lastDump.Counts) is { TotalPackets: > 0 } rest)
@@ -127,6 +133,9 @@ internal sealed class KernelConnections(ConnectionSums sums, OutcomeHints hints,
     private void OnDumped(ConntrackReport report, bool isBaseline)
     {
         var key = Parse(report);
+        if (IsProbe(key, report))
+            return;
+        var wasBackwards = Orient(ref report, ref key);
         if (report.IsHalfOpen && key.Zone == 0 && sums.LeavesPodNetwork(key))
             hints.Errors.Add(new NetworkError(NetworkErrorKind.ReplyLost, key.Source, _now, _now, 1) { Peer = key.Target, Port = key.Port });
         if (!IsRecorded(key))
@@ -148,7 +157,7 @@ internal sealed class KernelConnections(ConnectionSums sums, OutcomeHints hints,
             _attempts.OnReplied(id, key, _now);
         else if (isBaseline)
             _attempts.Skip(id);
-        else if (!report.IsEstablished)
+        else if (!report.IsEstablished && !wasBackwards)
             _attempts.OnUnreplied(id, key, report.Entry.Original.SourcePort, IsReset(report), _now);
         // Even an idle host entry identifies which of the bridge's entries are for a Service.
         if (counts != default || key is { Zone: 0, OriginalTarget: not null })
@@ -156,7 +165,19 @@ internal sealed class KernelConnections(ConnectionSums sums, OutcomeHints hints,
     }
 
     /// <returns>Null for a connection that is recorded from another entry, or not at all.</returns>
-    private ConnectionKey? KeyOf(ConntrackReport report) => Parse(report) is var key && IsRecorded(key) ? key : null;
+    private ConnectionKey? KeyOf(ConntrackReport report) => Parse(report) is var key && IsRecorded(key) && !IsProbe(key, report) ? key : null;
+
+    private bool IsProbe(in ConnectionKey key, in ConntrackReport report) => hints.Probes.Includes(key, report.Entry.Original.SourcePort);
+
+    /// <returns>Whether the entry was backwards. One whose first packet was a SYN is not.</returns>
+    private bool Orient(ref ConntrackReport report, ref ConnectionKey key)
+    {
+        if (!_direction.IsBackwards(key, report.Entry.Original.SourcePort, Host) || _attempts.StartOf(IdOf(report)) is not null)
+            return false;
+        report = HostDirection.Reverse(report);
+        key = Parse(report);
+        return true;
+    }
 
     private bool IsRecorded(in ConnectionKey key) =>
         key.Zone == 0 ? key.OriginalTarget is not null || Host.Includes(key) : key.Zone != ServiceLayout.MasqueradeZone;

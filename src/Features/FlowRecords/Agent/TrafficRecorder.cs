@@ -74,7 +74,7 @@ internal sealed class TrafficRecorder : IAgentPart, IStatusSource, IConnectionRe
     private readonly SemaphoreSlim _lock = new(1);
     private readonly SourceShares _pendingShares = new(ConnectionSums.MaxKeys);
     private readonly PodRecordBuffer _pods = new();
-    private readonly OutcomeHints _hints = new();
+    private readonly OutcomeHints _hints;
     private readonly LookupFailures _lookups;
     private readonly Dictionary<OpenKey, DateTimeOffset> _seenOpen = [];
     private Dictionary<(TrafficFlow Flow, bool IsAfterFailure), TrafficRecord> _pending = [];
@@ -83,17 +83,17 @@ internal sealed class TrafficRecorder : IAgentPart, IStatusSource, IConnectionRe
     private bool _isRunning;
 
     public TrafficRecorder(NodeOptions options, Func<NodeState> state, Func<NodeSnapshot> snapshot, OvsSwitch ovs, FlowNamer namer,
-        IEnumerable<ITrafficListener> listeners, IEnumerable<INetworkErrorListener> errorListeners, LookupFailures lookups, TimeProvider time,
-        ILogger<TrafficRecorder> log)
+        IEnumerable<ITrafficListener> listeners, IEnumerable<INetworkErrorListener> errorListeners, LookupFailures lookups, ProbeTraffic probes,
+        TimeProvider time, ILogger<TrafficRecorder> log)
     {
         (_node, _state, _snapshot, _namer, _listeners, _time) = (options.NodeName, state, snapshot, namer, [.. listeners], time);
-        (_sums, _lookups) = (new ConnectionSums(_node, time), lookups);
+        (_sums, _lookups, _hints) = (new ConnectionSums(_node, time), lookups, new OutcomeHints { Probes = probes });
         _kernel = new KernelConnections(_sums, _hints, new Sysctl(options.SysctlDir), options.FlowRecords!.MaxEvents, time);
         (_errorListeners, _agentPort) = ([.. errorListeners], options.RemotingAddress?.Port ?? NodeOptions.RemotingPort);
-        var observations = new SocketObservations(_sums, _hints.Connections);
+        var observations = new SocketObservations(_sums, _hints.Connections) { Probes = probes };
         _sockets = new SocketMonitor(observations, _hints.Errors, time) { IsOn = options.FlowRecords!.ReadsSockets };
         var lostCopies = new LostDropCopies();
-        _denied = new DeniedPackets(_sums, _hints.Connections, token => MeterDropsAsync(ovs, lostCopies, token), time);
+        _denied = new DeniedPackets(_sums, _hints.Connections, token => MeterDropsAsync(ovs, lostCopies, token), time) { Probes = probes };
         _collector = new ConnectionCollector(_kernel, new UserspaceConnections(_sums, _hints, options.OvsRunDir, time), _denied, _sockets, observations, time);
         _resolver = new FlowResolver(_node, options.NoMasqueradeCidrs);
         _store = new TrafficStore(Path.Combine(options.StateDir, TrafficFile.Name), _node, options.FlowRecords!.Retention, time, log);
@@ -235,6 +235,8 @@ internal sealed class TrafficRecorder : IAgentPart, IStatusSource, IConnectionRe
         foreach (var failure in _lookups.TakeConfirmed(_time.GetUtcNow()))
         {
             var query = failure.Query;
+            if (_hints.Probes.IncludesLookup(query.Source, failure.Lookup.Name))
+                continue;
             var key = new ConnectionKey((ushort)_sums.DefaultZone, query.Protocol, query.Source, query.Target, query.Port) { Lookup = failure.Lookup };
             _sums.Add(key, TrafficOutcome.DnsError, failure.Count, failure.At);
         }

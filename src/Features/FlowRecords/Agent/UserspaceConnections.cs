@@ -67,6 +67,8 @@ internal sealed class UserspaceConnections(ConnectionSums sums, OutcomeHints hin
         if (c.Zone is 0 or ServiceLayout.MasqueradeZone)
             return;
         var (source, requested, target) = (IpAddress.From(c.Source), IpAddress.From(c.Target), IpAddress.From(entry.Responder));
+        if (hints.Probes.Includes(source, c.Protocol, entry.SourcePort, target, entry.ResponderPort))
+            return;
         var id = (long)HashCode.Combine(c.Zone, c.Protocol, source, requested) << 32 | (long)entry.SourcePort << 16 | c.TargetPort;
         var isNew = present.Add(id) && !_previousIds.Contains(id) && !isBaseline;
         // Without counters, a long-lived UDP flow is visible only as an open connection.

@@ -69,7 +69,7 @@ internal sealed record ClusterTraffic(
         var results = await NodeQuery.ForEachAsync(nodes.OrderBy(node => node != history.Members.Node), QueryNodeAsync, cancellationToken);
         var unresponsive = results.Select(result => result.Unresponsive).OfType<UnresponsiveNode>().ToList();
         return results.Select(result => result.Traffic).OfType<TrafficResult>().ToList() is [_, ..] responses
-            ? Of(responses, unresponsive, query.Filter) with { Gaps = [.. history.Gaps, .. results.SelectMany(result => result.Gaps)] }
+            ? Of(responses, unresponsive, query.Filter) with { Gaps = [.. history.Gaps.Select(gap => gap.Text), .. results.SelectMany(result => result.Gaps)] }
             : throw new CommandException(ExitCode.Unreachable, $"no flow records of node {unresponsive[0].Node}: {unresponsive[0].Error}");
 
         async Task<(TrafficResult? Traffic, UnresponsiveNode? Unresponsive, IEnumerable<string> Gaps)> QueryNodeAsync(NodeName node)

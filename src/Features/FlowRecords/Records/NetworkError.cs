@@ -17,6 +17,10 @@ public sealed record NetworkError(NetworkErrorKind Kind, IpAddress? Address, Dat
 
     /// <summary>The source address of an ICMP error.</summary>
     public IpAddress? Sender { get; init; }
+
+    /// <summary>The IP protocol of packets that the bridge dropped.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public byte Protocol { get; init; }
 }
 
 [JsonConverter(typeof(JsonStringEnumConverter<NetworkErrorKind>))]
@@ -117,4 +121,12 @@ public enum NetworkErrorKind
     /// <summary>The same with "administratively prohibited".</summary>
     [JsonStringEnumMemberName("icmpProhibited")]
     IcmpProhibited,
+
+    /// <summary>The bridge dropped a pod's packets to a multicast or broadcast address, which is the peer.</summary>
+    [JsonStringEnumMemberName("multicast")]
+    Multicast,
+
+    /// <summary>The bridge dropped a pod's packets whose source, the sender, is not the pod's address.</summary>
+    [JsonStringEnumMemberName("foreignSource")]
+    ForeignSource,
 }

@@ -66,7 +66,7 @@ public abstract class ArchiveContract
         await rig.Store.PutAsync(key, bytes, default);
 
         Assert.Equal($"its history from 2026-05-04T03:00:00.000Z to 2026-05-04T04:00:00.000Z is missing: {key} can't be read, because it does not match its checksum",
-            Assert.Single((await rig.RestoreAsync()).Gaps));
+            Assert.Single((await rig.RestoreAsync()).Gaps).Text);
         await rig.MustEqualOriginalAsync(At(1), At(55));
         await rig.MustEqualOriginalAsync(At(126), At(180));
     }
@@ -82,7 +82,8 @@ public abstract class ArchiveContract
         await rig.RunAsync(hours: 1);
 
         var both = await rig.RestoreAsync();
-        Assert.Collection(both.JournalGaps, gap => Assert.Matches("T03:00:.* to .*T03:10:.*it was reinstalled", gap), gap => Assert.Matches("--until", gap));
+        Assert.Collection(both.JournalGaps, gap => Assert.Matches("T03:00:.* to .*T03:10:.*it was reinstalled", gap.Text),
+            gap => Assert.Matches("--until", gap.Text));
         var denials =
             TrafficReader.Read(TrafficFile.PathForJournal(both.Journal), Flows.A, new TrafficQuery(At(0), null, TrafficFilter.All), default).Records[0];
         Assert.Equal(6, denials.Counts.Connections);
@@ -99,7 +100,7 @@ public abstract class ArchiveContract
         rig.Clock.Pass(TimeSpan.FromMinutes(1));
 
         Assert.Null(await rig.UploadAsync());
-        Assert.Contains("its evidence.db was damaged", Assert.Single((await rig.RestoreAsync()).Gaps), StringComparison.Ordinal);
+        Assert.Contains("its evidence.db was damaged", Assert.Single((await rig.RestoreAsync()).Gaps).Text, StringComparison.Ordinal);
         Assert.Single((await rig.Index.SearchAsync(IndexTerms.OfPod("shop", "late"), null, null, default)).Nodes);
     }
 
@@ -125,10 +126,10 @@ public abstract class ArchiveContract
         await rig.RunAsync(hours: 4);
         await rig.Retention.EnforceAsync(default);
 
-        Assert.Equal("its history before 2026-05-04T04:00:00.000Z is no longer kept", Assert.Single((await rig.RestoreAsync(At(1))).Gaps));
+        Assert.Equal("its history before 2026-05-04T04:00:00.000Z is no longer kept", Assert.Single((await rig.RestoreAsync(At(1))).Gaps).Text);
         await rig.MustEqualOriginalAsync(At(126), At(240));
         var newest = (await rig.Catalog.ListHourAsync(rig.Node.Name, At(240), default)).Sum(segment => segment.SizeBytes);
-        Assert.Matches("before 2026-05-04T06:00.*narrow the time range", Assert.Single((await rig.RestoreAsync(At(126), maxBytes: newest)).Gaps));
+        Assert.Matches("before 2026-05-04T06:00.*narrow the time range", Assert.Single((await rig.RestoreAsync(At(126), maxBytes: newest)).Gaps).Text);
     }
 
     [SkippableFact]

@@ -1,4 +1,3 @@
-using Fabric.Diagnosis;
 using Fabric.FlowRecords;
 
 namespace Fabric.Cli.Tests;
@@ -53,20 +52,6 @@ public sealed class EvidenceGapTests : WorkloadIncidentTestBase
 
         Assert.Contains(Warning, (await AskAsync()).Stdout, StringComparison.Ordinal);
         Assert.DoesNotContain(Warning, (await AskAsync("deploy/web", "sts/db")).Stdout, StringComparison.Ordinal);
-    }
-
-    [Theory]
-    [InlineData("it recorded no new connections for 8 s, last at 2026-05-04T02:10:00.000Z", "02:09:52", "02:10:00")]
-    [InlineData("it lost 9 conntrack events in a burst, first at 2026-05-04T02:01:00.000Z, last at 2026-05-04T02:10:00.000Z", "02:01:00", "02:10:00")]
-    [InlineData("its probes and changes before 2026-05-04T02:10:00.000Z are no longer kept", "00:00:00", "02:10:00")]
-    [InlineData("the history of node a is missing: it left the cluster at 2026-05-04T02:10:00.000Z", "00:00:00", "02:10:00")]
-    [InlineData("its agent has been down since 2026-05-04T02:10:00.000Z", "00:00:00", "23:59:59")]
-    [InlineData("it has no flow records", "00:00:00", "23:59:59")]
-    public void A_warning_covers_all_time_unless_it_names_its_end(string warning, string from, string to)
-    {
-        var period = EvidenceGap.Parse(warning).Period;
-
-        Assert.Equal((from, to), ($"{period.From:HH:mm:ss}", $"{period.To:HH:mm:ss}"));
     }
 
     private void Interrupt(TimeSpan duration)

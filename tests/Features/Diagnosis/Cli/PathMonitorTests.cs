@@ -14,7 +14,7 @@ public sealed class PathMonitorTests
     [Theory]
     [InlineData(9000, true, null, "")]
     [InlineData(1234, true, FaultKind.Mtu, "up to 1234 bytes passed")]
-    [InlineData(0, true, FaultKind.Overlay, "answered pings at 172.30.0.2")]
+    [InlineData(0, true, FaultKind.Overlay, "but pings to 172.30.0.2 did")]
     [InlineData(0, false, FaultKind.Underlay, "nor pings to 172.30.0.2")]
     public async Task A_probe_tells_the_faults_of_a_path_apart(int largest, bool hasUnderlay, FaultKind? kind, string detail)
     {

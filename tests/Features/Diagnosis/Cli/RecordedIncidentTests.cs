@@ -39,7 +39,7 @@ public sealed class RecordedIncidentTests : RecordedIncidentTestBase
         {
             var bucket = new AttemptBucket(null, new OutcomeCount(count, Clock.Now, Clock.Now.AddSeconds(seconds)));
             return Diagnosis.Attempt.Extract(
-                [new(NodeA.Name, new NodeAttempts(true, [new FlowAttempts(Flow, [bucket])], []))], new EvidenceQuery(Clock.Now, null));
+                [new(NodeA.Name, new NodeAttempts(true, [new FlowAttempts(Flow, [bucket])]))], new EvidenceQuery(Clock.Now, null));
         }
     }
 

@@ -84,7 +84,7 @@ public sealed class SocketIncidentTests : WorkloadIncidentTestBase
 
     [Theory]
     [InlineData(1, 3, "nothing has been observed for 3 min")]
-    [InlineData(20, 1, "has not tried since")]
+    [InlineData(20, 1, "no attempt has been recorded since")]
     public async Task An_old_success_or_a_steady_client_that_went_silent_is_no_proof(int calls, int minutes, string doubt)
     {
         Call(calls, _ => TrafficOutcome.Established);

@@ -19,7 +19,7 @@ public sealed class TeamEvidenceTests
         var node = new NodeEvidence(
             [.. pods.Select(pod => new ConnectionEnd(A, $"shop/{pod.Name}", [pod.Address], Period.Always) { Created = pod.Created })],
             [.. pods.Select(pod => new RecordedPod("shop", pod.Name, labels, [pod.Address], attachments, [], pod.Created, later) { Created = pod.Created })],
-            [], [.. pods.Select(pod => new ObjectChange(later, $"Pod shop/{pod.Name}", "deleted", []))], [], [])
+            [], [.. pods.Select(pod => new ObjectChange(later, $"Pod shop/{pod.Name}", "deleted", []))], [])
         {
             PodStates = [.. pods.Select(pod => new PodRecord(later, "shop", pod.Name))],
         };

@@ -7,7 +7,42 @@ internal sealed record AcceptableCauses(string[] Causes, params string[] SideEff
 {
     private static readonly string[] s_cutOff = ["stalled", "noReply"];
 
-    public static AcceptableCauses Of(OracleCase drawn) => drawn.Fault switch
+    /// <summary>The hypotheses that an incident may confirm. Any other states a wrong cause.</summary>
+    public string[] Explanations { get; private init; } = [];
+
+    /// <summary>Whether an ongoing incident must have one of them, because the agents record the fact that shows it.</summary>
+    public bool MustExplain { get; private init; }
+
+    public static AcceptableCauses Of(OracleCase drawn) => CausesOf(drawn) with
+    {
+        Explanations = ExplanationsOf(drawn),
+        MustExplain = drawn.HasBranch && !drawn.IsUdp || drawn.Fault is FaultKind.ServerPodDrops or FaultKind.ServerPodRejects or FaultKind.NodeDrops
+            or FaultKind.NodeRejects or FaultKind.ClientPodRoute or FaultKind.ServerPodRoute or FaultKind.NoSourcePort,
+    };
+
+    public bool Allows(string cause) => Causes.Contains(cause) || SideEffects.Contains(cause);
+
+    private static string[] ExplanationsOf(OracleCase drawn) => drawn.Fault switch
+    {
+        FaultKind.ServerHangs => ["serverNotReading", "fullReceiveBuffer"],
+        FaultKind.ShortKeepAlive => ["idleTimeout"],
+        FaultKind.AcceptQueueFull => ["fullAcceptQueue", "serverNotReading"],
+        FaultKind.ServerPodDrops or FaultKind.LargePacketsLost => ["firewallRule"],
+        FaultKind.ClientPodDrops => ["firewallRule", "unsentPackets"],
+        FaultKind.NodeDrops => ["firewallRule", "droppedOnNode", "unsentPackets"],
+        FaultKind.ServerPodRejects or FaultKind.NodeRejects => ["firewallRule", "icmpError", "unsentPackets"],
+        FaultKind.OutsideRejects or FaultKind.RouterLacksRoute => ["icmpError"],
+        FaultKind.NoSourcePort => ["sourcePortsUsed"],
+        FaultKind.DnsError => ["unknownToResolver", "foreignResolver"],
+        FaultKind.LinkDown => ["linkDown"],
+        FaultKind.AddressRemoved => ["addressRemoved", "nodeRoute"],
+        FaultKind.RouteRemoved => ["nodeRoute"],
+        FaultKind.NeighborWrong => ["neighborMoved"],
+        FaultKind.ClientPodRoute or FaultKind.ServerPodRoute => ["podRouting"],
+        _ => [],
+    };
+
+    private static AcceptableCauses CausesOf(OracleCase drawn) => drawn.Fault switch
     {
         FaultKind.Policy => new(["policy"], s_cutOff),
         FaultKind.ServerStops => new(["noListener", "refused"], drawn.IsUdp ? ["noAnswer"] : ["reset", "closed"]),
@@ -22,11 +57,11 @@ internal sealed record AcceptableCauses(string[] Causes, params string[] SideEff
         FaultKind.NodeRejects when drawn.IsHostClient => new(["insidePod", "unreachable", "refused"], s_cutOff),
         FaultKind.ServerPodDrops or FaultKind.NodeDrops or FaultKind.OutsideDrops => new(["noAnswer"], s_cutOff),
         FaultKind.ServerPodRejects or FaultKind.NodeRejects or FaultKind.OutsideRejects => new(["unreachable", "refused"], ["noAnswer", .. s_cutOff]),
-        FaultKind.ClientPodDrops => new(["insidePod"], s_cutOff),
+        FaultKind.ServerPodRoute => new(["noAnswer", "stalled"], s_cutOff),
+        _ when drawn.HasBranch => new(["noAnswer", "unreachable", "stalled"], s_cutOff),
+        FaultKind.ClientPodRoute or FaultKind.ClientPodDrops => new(["insidePod"], s_cutOff),
         FaultKind.NoSourcePort => new(["sourcePorts"]),
         FaultKind.DnsError => new(["lookup"]),
         _ => throw new ArgumentException($"{drawn.Fault} has no cause", nameof(drawn)),
     };
-
-    public bool Allows(string cause) => Causes.Contains(cause) || SideEffects.Contains(cause);
 }

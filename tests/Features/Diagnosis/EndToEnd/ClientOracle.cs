@@ -53,7 +53,11 @@ internal sealed class ClientOracle(SteadyClient client, Scene scene, string[] qu
             Assert.False(Status == "works" && FailuresSince(end - s_recordDelay).Any(call => call.End < end), "fabric why says ✓ while the client fails");
             var wrong = Incidents.Select(incident => $"{incident["cause"]}").FirstOrDefault(cause => !acceptable.Allows(cause));
             Assert.True(wrong is null, $"fabric why blames a healthy part: {wrong}");
-            if (Status is "fails" or "partly" && Incidents.Any(incident => incident["to"] is null && acceptable.Causes.Contains($"{incident["cause"]}")))
+            var stated = Incidents.Select(incident => (string?)incident["explanation"]).OfType<string>().Except(acceptable.Explanations).FirstOrDefault();
+            Assert.True(stated is null, $"fabric why states a wrong cause: {stated}");
+            Assert.False(Incidents.Any(incident => incident["likelyCause"] is not null && incident["explanation"] is null), "fabric why guesses");
+            if (Status is "fails" or "partly" && Incidents.Any(incident => incident["to"] is null && acceptable.Causes.Contains($"{incident["cause"]}")
+                && (incident["explanation"] is not null || !acceptable.MustExplain)))
                 return true;
             await NextCallsAsync(4);
             return false;
@@ -73,7 +77,7 @@ internal sealed class ClientOracle(SteadyClient client, Scene scene, string[] qu
     private IEnumerable<string> Describe(JsonNode answer) =>
     [
         $"{Status} at {answer["until"]}: {answer["summary"]}",
-        .. Incidents.Select(i => $"{i["cause"]}, {i["attempts"]} attempts, {i["from"]} to {i["to"] ?? "now"}: {i["reason"]}. "
+        .. Incidents.Select(i => $"{i["cause"]} ({i["explanation"]}), {i["attempts"]} attempts, {i["from"]} to {i["to"] ?? "now"}: {i["reason"]}. "
             + string.Join(' ', i["evidence"]!.AsArray().Append(i["likelyCause"]))),
         .. answer["notes"]!.AsArray().Concat(answer["missing"]!.AsArray()).Select(note => $"! {note}"),
     ];

@@ -82,7 +82,7 @@ public sealed class NodeIncidentTests(IncidentLab lab, ITestOutputHelper output)
         FilterUnderlay(scene, "udp dport 4789 drop");
         try
         {
-            await why.FailsAsync("fails", "brokenPath", "although the underlay works", "UDP port 4789");
+            await why.FailsAsync("fails", "brokenPath", "pods' packets don't pass between", "UDP port 4789");
         }
         finally
         {

@@ -37,6 +37,13 @@ internal enum FaultKind
     LargePacketsLost,
     NoSourcePort,
     DnsError,
+    LinkDown,
+    AddressRemoved,
+    RouteRemoved,
+    NeighborWrong,
+    RouterLacksRoute,
+    ClientPodRoute,
+    ServerPodRoute,
 }
 
 /// <summary>One client, its server, and what goes wrong between them.</summary>
@@ -53,6 +60,9 @@ internal sealed record OracleCase(FaultKind Fault, bool IsPartial, TrafficKind T
     public bool IsUdp => Traffic == TrafficKind.Udp;
 
     public bool IsOutside => Server == ServerPlace.Outside;
+
+    /// <summary>Whether the server lies behind an <see cref="OracleBranch"/>.</summary>
+    public bool HasBranch => Fault is >= FaultKind.LinkDown and <= FaultKind.RouterLacksRoute;
 
     private bool OpensConnections => Traffic is not (TrafficKind.ConnectionPool or TrafficKind.Udp);
 
@@ -75,7 +85,10 @@ internal sealed record OracleCase(FaultKind Fault, bool IsPartial, TrafficKind T
         FaultKind.LargePacketsLost => Traffic is TrafficKind.LargeRequests or TrafficKind.LargeReplies,
         FaultKind.NoSourcePort => OpensConnections && !IsHostClient,
         FaultKind.DnsError => Traffic == TrafficKind.LookupFirst,
-        _ => true,
+        FaultKind.ClientPodRoute => !IsHostClient && !IsOutside,
+        FaultKind.ServerPodRoute => !IsOutside,
+        // A node's own attempts without a route leave only a counter, which all its programs share.
+        _ => !HasBranch || IsOutside && !IsHostClient,
     };
 
     private bool CanBePartial => Fault switch

@@ -13,6 +13,8 @@ public sealed class OracleLab : IncidentLab
     {
         base.Prepare(node);
         node.Options.Remove("dns-records");
+        // Dozens of workloads fail at once here, and their diagnoses would compete with those of the test.
+        node.Options["connection-events"] = "off";
     }
 
     protected override Task PrepareAsync()

@@ -16,6 +16,7 @@ internal sealed class OracleScene(OracleLab lab, OracleCase drawn, OracleNoise n
 
     private readonly Scene _scene = new(lab, drawn.Node, drawn.IsV6) { Protocol = drawn.IsUdp ? "UDP" : "TCP" };
     private IPAddress _serverAddress = IPAddress.None;
+    private OracleBranch? _branch;
     private FaultyServer? _server;
     private SteadyClient? _client;
     private IAsyncDisposable? _noise;
@@ -29,7 +30,7 @@ internal sealed class OracleScene(OracleLab lab, OracleCase drawn, OracleNoise n
 
     private LabNamespace ClientNetwork => drawn.IsHostClient ? _scene.Near.Namespace : _scene.Client.Namespace;
 
-    private LabNamespace ServerNetwork => drawn.IsOutside ? lab.Underlay.Namespace : _scene[ServerPod].Namespace;
+    private LabNamespace ServerNetwork => drawn.IsOutside ? _branch?.Network ?? lab.Underlay.Namespace : _scene[ServerPod].Namespace;
 
     private string[] Question =>
     [
@@ -95,6 +96,14 @@ internal sealed class OracleScene(OracleLab lab, OracleCase drawn, OracleNoise n
                 lab.Zone[Name] = query => drawn.IsPartial && BinaryPrimitives.ReadUInt16BigEndian(query) % FaultyServer.PartialPeriod != 0
                     ? Resolve(query) : DnsWire.Error(query, s_dnsErrors[drawn.Variant % s_dnsErrors.Length]);
                 break;
+            case FaultKind.ClientPodRoute or FaultKind.ServerPodRoute:
+                var (pod, ip) = (drawn.Fault == FaultKind.ClientPodRoute ? ClientNetwork : ServerNetwork, drawn.IsV6 ? "ip -6" : "ip");
+                // As a VPN client does.
+                pod.Run("sh", "-ec", $"ip tuntap add tun0 mode tun; ip link set tun0 up; {ip} route add default dev tun0 table 99; {ip} rule add lookup 99");
+                break;
+            case var fault when drawn.HasBranch:
+                _branch!.Break(fault);
+                break;
             default:
                 _server!.Break(drawn.Fault, drawn.IsPartial);
                 break;
@@ -105,6 +114,7 @@ internal sealed class OracleScene(OracleLab lab, OracleCase drawn, OracleNoise n
     {
         await Task.WhenAll(new[] { _client, _noise }.OfType<IAsyncDisposable>().Select(running => running.DisposeAsync().AsTask()));
         _server?.Dispose();
+        _branch?.Dispose();
         if (_filter is var (at, hook))
             _scene.Filter(at, hook, null);
         await _scene.DisposeAsync();
@@ -116,8 +126,12 @@ internal sealed class OracleScene(OracleLab lab, OracleCase drawn, OracleNoise n
     {
         if (drawn.IsOutside)
         {
-            _serverAddress = DomainLab.Address(Interlocked.Increment(ref s_lastExternal), drawn.IsV6);
-            ServerNetwork.Ip(["address", "add", $"{_serverAddress}", "dev", "lo", .. drawn.IsV6 ? ["nodad"] : Array.Empty<string>()]);
+            var number = Interlocked.Increment(ref s_lastExternal);
+            _serverAddress = DomainLab.Address(number, drawn.IsV6);
+            if (drawn.HasBranch)
+                _branch = new OracleBranch(_scene.Near.Namespace, _serverAddress, number);
+            else
+                ServerNetwork.Ip(["address", "add", $"{_serverAddress}", "dev", "lo", .. drawn.IsV6 ? ["nodad"] : Array.Empty<string>()]);
         }
         else
         {

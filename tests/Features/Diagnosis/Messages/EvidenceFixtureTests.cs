@@ -75,6 +75,15 @@ public sealed class EvidenceFixtureTests
         Assert.Null(snapshot.Apply(decoded with { RouteConflicts = decoded.RouteConflicts with { Ranges = [] } }).RouteConflicts);
     }
 
+    [Fact]
+    public void The_facts_about_the_host_and_probes_are_stored()
+    {
+        const string Fixture = "evidence-recorded-1-host";
+        var encoded = s_catalog.Encode(Decode(Fixture));
+
+        Assert.True(JsonNode.DeepEquals(JsonNode.Parse(Stored(Fixture)), JsonNode.Parse(encoded)), Encoding.UTF8.GetString(encoded));
+    }
+
     private static EvidenceRecorded Decode(string fixture = FirstFixture)
     {
         Assert.True(s_catalog.TryDecode(Assert.Single(s_catalog.Manifests), Stored(fixture), out var decoded));

@@ -6,7 +6,7 @@ using Fabric.Policy.Agent;
 namespace Fabric.FlowRecords.Agent;
 
 /// <summary>An ICMP "destination unreachable", with the connection that it is about.</summary>
-internal readonly record struct IcmpError(ConnectionTuple Connection, ushort SourcePort, NetworkErrorKind Kind, IpAddress Sender)
+public readonly record struct IcmpError(ConnectionTuple Connection, ushort SourcePort, NetworkErrorKind Kind, IpAddress Sender)
 {
     private const int EthernetBytes = 14, V6HeaderBytes = 40;
 
@@ -19,11 +19,14 @@ internal readonly record struct IcmpError(ConnectionTuple Connection, ushort Sou
         var isV6 = connection.Source.IsV6;
         var ip = packet.Frame.Span[Math.Min(EthernetBytes, packet.Frame.Length)..];
         var codeOffset = (isV6 ? V6HeaderBytes : ip.IsEmpty ? 0 : Math.Max(5, ip[0] & 0xf) * 4) + 1;
-        if (codeOffset >= ip.Length || (isV6 ? KindOfV6(ip[codeOffset]) : KindOfV4(ip[codeOffset])) is not { } kind)
+        if (codeOffset >= ip.Length || KindOf(ip[codeOffset], isV6) is not { } kind)
             return null;
         var sender = isV6 ? IpAddress.V6(BinaryPrimitives.ReadUInt128BigEndian(ip[8..])) : IpAddress.V4(BinaryPrimitives.ReadUInt32BigEndian(ip[12..]));
         return new IcmpError(connection, sourcePort, kind, sender);
     }
+
+    /// <returns>Null if the code only asks for smaller packets.</returns>
+    public static NetworkErrorKind? KindOf(byte code, bool isV6) => isV6 ? KindOfV6(code) : KindOfV4(code);
 
     /// <summary>The codes of RFC 792 and RFC 1812, section 5.2.7.1.</summary>
     private static NetworkErrorKind? KindOfV4(byte code) => code switch

@@ -19,6 +19,8 @@ internal sealed class OutcomeHints
     private readonly RecentMap<bool> _translated = new(Capacity, s_retention);
     private readonly RecentMap<IpAddress?> _forwarded = new(Capacity, s_retention);
 
+    public ProbeTraffic Probes { get; init; } = new(TimeProvider.System);
+
     public ConnectionIndex Connections { get; } = new();
 
     /// <summary>Gets the senders of ICMP errors.</summary>

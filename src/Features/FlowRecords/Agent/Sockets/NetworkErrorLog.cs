@@ -7,7 +7,7 @@ public interface INetworkErrorListener
 }
 
 /// <summary>Sums repeated errors. A new one is reported at once, and one that lasts less and less often. One thread at a time.</summary>
-internal sealed class NetworkErrorLog
+public sealed class NetworkErrorLog
 {
     /// <summary>The second limit keeps one pod, such as a port scanner, from using the whole capacity.</summary>
     private const int MaxErrors = 1024, MaxErrorsOfPod = 32;

@@ -27,8 +27,12 @@ internal sealed class SocketObservations(ConnectionSums sums, ConnectionIndex in
     /// <summary>The servers that have replied lately.</summary>
     private readonly RecentMap<bool> _responsiveServers = new(MaxPending, TimeSpan.FromMinutes(10));
 
+    public ProbeTraffic? Probes { get; init; }
+
     public void Add(SocketObservation observation, DateTimeOffset now)
     {
+        if (Probes?.Includes(observation.Source, PortRange.Tcp, observation.SourcePort, observation.Target, observation.Port) == true)
+            return;
         if (observation.Statistics?.Replies is not null)
             _responsiveServers.SetNewest(HashCode.Combine(observation.Target, observation.Port), true);
         // Half of the capacity is reserved for failures.
