@@ -31,8 +31,8 @@ public sealed class BandwidthTests(CniLab lab)
         Assert.Contains("rate=1000 burst_size=800", lab.First.Ovs.Ofctl("-O", "OpenFlow15", "dump-meters", EndToEndNode.BridgeName), StringComparison.Ordinal);
         (await pod.CheckAsync()).MustSucceed();
         (await pod.DelAsync()).MustSucceed();
-        // The controller's meter and those from 98304 belong to the flow records.
-        Assert.DoesNotMatch(@"meter=(?!controller|98\d{3}\b)",
+        // The controller's meter and those from 98304 belong to the flow records, and 196608 to the diagnosis.
+        Assert.DoesNotMatch(@"meter=(?!controller|98\d{3}\b|196608\b)",
             lab.First.Ovs.Ofctl("-O", "OpenFlow15", "dump-meters", EndToEndNode.BridgeName));
         await Leaks.MustBeExactlyAsync(lab.First, other);
     });

@@ -14,8 +14,8 @@ namespace Fabric.EndToEnd.Incidents;
 
 /// <summary><c>fabric why --probe</c>, and the Events of a failing workload, in both IP families.</summary>
 [Trait("Tier", "all")]
-[Trait("Feature", "diagnosis")]
 [Collection(nameof(IncidentLab))]
+[Trait("Feature", "diagnosis")]
 public sealed class ProbeTests(IncidentLab lab, ITestOutputHelper output)
 {
     private const int TlsPort = 8443;
