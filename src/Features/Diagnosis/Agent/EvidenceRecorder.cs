@@ -40,6 +40,9 @@ internal sealed class EvidenceRecorder(Func<CancellationToken, Task<FeatureJourn
 
     public bool HasServices => _journal?.State is EvidenceState { HasServices: true };
 
+    /// <summary>Null until there has been something to record.</summary>
+    public INodeJournal? Events => _journal?.Events;
+
     public IReadOnlyCollection<NodeFault> Active => _activeFaults.Values;
 
     public AgentStatus AddTo(AgentStatus status) => status.WithConditions(_error is null ? null : $"{Problem}: {_error}");

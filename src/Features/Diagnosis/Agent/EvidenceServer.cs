@@ -3,6 +3,7 @@ using Fabric.Agent.Endpoints;
 using Fabric.FlowRecords;
 using Fabric.FlowRecords.Agent;
 using Fabric.History;
+using Fabric.Messages;
 
 namespace Fabric.Diagnosis.Agent;
 
@@ -28,6 +29,11 @@ internal sealed class EvidenceServer(
         Serve(EvidenceRoutes.Pods, null), Serve(EvidenceRoutes.Name, null), Serve(EvidenceRoutes.Service, recorder.FlushAsync),
         Serve(EvidenceRoutes.Node, FlushAllAsync), Serve(EvidenceRoutes.Attempts, FlushAllAsync), Serve(EvidenceRoutes.Addresses, null),
         Serve(EvidenceRoutes.Contacts, FlushAllAsync), Serve(EvidenceRoutes.Prefixes, null),
+        new(AdminPaths.Events, ServeEventsAsync)
+        {
+            When = request => JournalRoutes.EventQueryOf(request, time.GetUtcNow()).IsForJournalOf(EvidenceJournal.Instance.Events),
+            ChecksParameters = true,
+        },
     ];
 
     /// <param name="flush">Flushes buffered evidence to disk.</param>
@@ -62,6 +68,13 @@ internal sealed class EvidenceServer(
             _queries.Release();
         }
     }, EvidenceQuery.Parameters);
+
+    private Task ServeEventsAsync(AdminRequest request)
+    {
+        var (query, catalog) = (JournalRoutes.EventQueryOf(request, time.GetUtcNow()), EvidenceJournal.Instance.Events.SeparateCatalog!);
+        var events = recorder.Events ?? throw new AdminException(400, "this agent has recorded no evidence yet", "kind", query.Kind);
+        return new EventStream(events, catalog, query, new EventFilter(query, catalog)).WriteAsync(request.Context.Response, request.Aborted);
+    }
 
     private async Task FlushAllAsync()
     {

@@ -100,6 +100,10 @@ internal sealed class Case(Facts facts, RoutePlan plan, ClientRoute route, Findi
     public bool BeganAt(DateTimeOffset time) => failure.Period.From is var start && time - start < Attempt.Tolerance && start - time < s_maxDelay
         && !Successes.Any(success => success - time > Attempt.Tolerance && success < start);
 
+    /// <summary>A stricter <see cref="BeganAt"/>, for a change that is usually harmless: the connections worked until then, and not after.</summary>
+    public bool WorkedUntil(DateTimeOffset time) => Successes.Any(success => success < time)
+        && !Successes.Any(success => success - time > Attempt.Tolerance / 2 && success < failure.Period.From);
+
     /// <summary>Whether the client has made no attempt to the destination since it began something else, or none for a minute.</summary>
     public bool HasSwitchedAt(DateTimeOffset time) =>
         route.LastAttemptTime is not { } last || last - time < Attempt.Tolerance || Source.EndTime - last > s_maxDelay;

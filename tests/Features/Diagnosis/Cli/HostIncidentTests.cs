@@ -41,6 +41,19 @@ public sealed class HostIncidentTests : WorkloadIncidentTestBase
     }
 
     [Fact]
+    public async Task A_route_with_which_the_connections_began_to_work_is_not_their_fault()
+    {
+        PassMinutes(1);
+        await ChangeAsync(new HostChange(Clock.Now, HostChangeKind.RouteAdded, "eth0") { Prefixes = [Cidr.Parse("203.0.113.0/24")] });
+        Clock.Pass(TimeSpan.FromSeconds(2));
+        Record(TrafficOutcome.Established, 3, Outbound);
+        Clock.Pass(TimeSpan.FromSeconds(5));
+        await FailAsync(TrafficOutcome.Unanswered);
+
+        Assert.Null((await FindIncidentAsync())["explanation"]);
+    }
+
+    [Fact]
     public async Task A_link_that_came_back_does_not_explain_a_failure_that_outlasts_it()
     {
         await ChangeAsync(new HostChange(Clock.Now, HostChangeKind.LinkDown, "eth0") { Prefixes = [s_everything] });

@@ -5,7 +5,7 @@ internal sealed class RouteChange() : Hypothesis(Symptom.Lost | Symptom.LargeLos
 {
     protected override Verdict? Test(Case c)
     {
-        if (!c.HasWorked || c.FindChange(IsFault, Reverses) is not var (at, change))
+        if (c.FindChange(IsFault, Reverses) is not var (at, change) || !c.WorkedUntil(change.At))
             return null;
         var now = at.Route is { Device: { } device } route
             ? $" It routes {at.Destination} through {device}{(route.Gateway is null ? "" : $" to {route.Gateway}")}." : "";
