@@ -37,6 +37,22 @@ public sealed class OutageReporterTests
     });
 
     [Fact]
+    public void Another_agent_does_not_end_an_outage_because_its_own_destination_works_again() => Run(agents: 2, async rig =>
+    {
+        var other = s_flow with { Service = Flows.Service with { Name = "shop/cache" } };
+        rig.FlowsOf = agent => agent == 0 ? [s_flow] : [other];
+        await rig.CallAsync(20, TrafficOutcome.Established);
+        rig.IsHealthy = agent => agent == 1;
+        await rig.CallAsync(60, TrafficOutcome.Refused);
+        rig.IsHealthy = _ => false;
+        await rig.CallAsync(60, TrafficOutcome.Refused);
+        (rig.IsHealthy, rig.WorkingTarget) = (agent => agent == 1, "svc/cache");
+        await rig.CallAsync(600, TrafficOutcome.Refused);
+
+        Assert.Equal(["ConnectionsFailing 1"], await rig.CountsAsync());
+    });
+
+    [Fact]
     public void The_failures_of_a_rollout_and_a_small_share_raise_nothing() => Run(agents: 1, async rig =>
     {
         await rig.CallAsync(60, TrafficOutcome.Established);
@@ -61,7 +77,7 @@ public sealed class OutageReporterTests
     [Fact]
     public void The_death_of_a_node_gives_a_bounded_number_of_Events() => Run(agents: 1, async rig =>
     {
-        rig.Calls = [.. Enumerable.Range(0, 200).Select(n => s_flow with { Source = Flows.Pod($"app{n}-0", $"10.244.1.{n}", Flows.A) })];
+        rig.FlowsOf = _ => [.. Enumerable.Range(0, 200).Select(n => s_flow with { Source = Flows.Pod($"app{n}-0", $"10.244.1.{n}", Flows.A) })];
         await rig.CallAsync(20, TrafficOutcome.Established);
         await rig.CallAsync(500, TrafficOutcome.Unanswered);
 
@@ -71,7 +87,8 @@ public sealed class OutageReporterTests
     [Fact]
     public void The_question_is_a_teams_and_does_not_name_another_namespaces_Service() => Run(agents: 1, async rig =>
     {
-        rig.Calls = [s_flow with { Service = Flows.Service with { Name = "bank/secret" }, Target = Flows.Pod("vault-0", "10.244.2.7", Flows.B, "bank") }];
+        rig.FlowsOf = _ =>
+            [s_flow with { Service = Flows.Service with { Name = "bank/secret" }, Target = Flows.Pod("vault-0", "10.244.2.7", Flows.B, "bank") }];
         await rig.CallAsync(20, TrafficOutcome.Established);
         await rig.CallAsync(50, TrafficOutcome.Refused);
 
@@ -100,7 +117,12 @@ public sealed class OutageReporterTests
 
         public List<TeamQuestion> Questions { get; } = [];
 
-        public TrafficFlow[] Calls { get; set; } = [s_flow];
+        public Func<int, TrafficFlow[]> FlowsOf { get; set; } = _ => [s_flow];
+
+        /// <summary>The agents whose pods succeed in any case.</summary>
+        public Func<int, bool> IsHealthy { get; set; } = _ => false;
+
+        public string? WorkingTarget { get; set; }
 
         public bool HasWorkedElsewhere { get; set; }
 
@@ -119,8 +141,11 @@ public sealed class OutageReporterTests
                 var attempts = new OutcomeCount(BatchSeconds, first, time.GetUtcNow().AddSeconds(-1));
                 var outcomes = TrafficOutcomes.Of(outcome, attempts)
                     .Plus(successes == 0 ? default : TrafficOutcomes.Of(TrafficOutcome.Established, attempts with { Count = successes }));
-                foreach (var reporter in Reporters)
-                    reporter.Add([.. Calls.Select(flow => Flows.Record(flow, BatchSeconds, at: first) with { Outcomes = outcomes })], []);
+                foreach (var (agent, reporter) in Reporters.Index())
+                {
+                    var seen = IsHealthy(agent) ? TrafficOutcomes.Of(TrafficOutcome.Established, attempts) : outcomes;
+                    reporter.Add([.. FlowsOf(agent).Select(flow => Flows.Record(flow, BatchSeconds, at: first) with { Outcomes = seen })], []);
+                }
             }
         }
 
@@ -138,7 +163,7 @@ public sealed class OutageReporterTests
         {
             Questions.Add(question);
             await Task.Delay(TimeSpan.FromSeconds(1), time, cancellationToken);
-            return _isFailing
+            return _isFailing && question.Question.Target != WorkingTarget
                 ? new WhyAnswer(DiagnosisStatus.Fails, "it fails.", [new WhyIncident("refused", LastSuccess: HasWorkedElsewhere ? time.GetUtcNow() : null)])
                 : new WhyAnswer(DiagnosisStatus.Works, "it works.", []);
         }

@@ -55,10 +55,9 @@ internal sealed class OutageReporter(OutageEvents events, AskWhy ask, Func<strin
     private bool TryTake(List<DateTimeOffset> uses, int limit)
     {
         uses.RemoveAll(time => (Now - time).Duration() > s_window);
-        if (uses.Count < limit)
-            uses.Add(Now);
-        else
+        if (uses.Count >= limit)
             return false;
+        uses.Add(Now);
         return true;
     }
 
@@ -96,7 +95,7 @@ internal sealed class OutageReporter(OutageEvents events, AskWhy ask, Func<strin
         try
         {
             var streak = FindStreak(name);
-            (outage.WasFailing, outage.IsDismissed) = (streak is not null, false);
+            (outage.WasFailing, outage.IsDismissed, outage.WaitingSince) = (streak is not null, false, streak is null ? outage.WaitingSince : null);
             if (await (streak is null ? EndAsync(outage, cancellationToken) : WarnAsync(outage, streak, cancellationToken)) is { } pause)
                 outage.DueAt = Now + pause;
             else
@@ -160,6 +159,12 @@ internal sealed class OutageReporter(OutageEvents events, AskWhy ask, Func<strin
     {
         if (outage is not { Workload: { } workload, Question: { } question } || await events.ReadAsync(workload, cancellationToken) is not ({ } warning, true))
             return null;
+        // Another agent's warning may be about another destination. It is this agent's to end only if it is no longer renewed.
+        if (outage.Incident is null && events.IsFresh(warning))
+        {
+            outage.WaitingSince ??= Now;
+            return warning.LastTimestamp > outage.WaitingSince ? null : OutageEvents.RenewInterval;
+        }
         if (!TryTake(_questions, MaxQuestions))
             return s_retryTime;
         var answer = await ask(question, cancellationToken);
@@ -178,6 +183,9 @@ internal sealed class OutageReporter(OutageEvents events, AskWhy ask, Func<strin
 
         /// <summary>Whether it was found never to have worked.</summary>
         public bool IsDismissed { get; set; }
+
+        /// <summary>Since when it has ended here, while another agent's warning is open.</summary>
+        public DateTimeOffset? WaitingSince { get; set; }
 
         public InvolvedObject? Workload { get; set; }
 
