@@ -53,6 +53,7 @@ internal static class PodErrors
         return new Incident(Cause.InsidePod, reason, errors.Min(error => error.First), null, count, [$"{workload} → localhost (tcp/{last.Port})"], [],
             [$"{DiagnosisText.Count(count, "attempt")} failed inside the pod, the last at {DiagnosisText.Time(last.Last)}."], null)
         {
+            Explanation = new Localhost().Name,
             LikelyCause = hasListener ? "localhost resolves to one IP family, and the server listens only in the other, or only on the pod's address."
                 : "A sidecar is not running, or the server's name is not configured, so that the client uses its default.",
         };

@@ -17,16 +17,19 @@ internal sealed class FirewallRule() : Hypothesis(Symptom.Lost | Symptom.Refused
             return c.Probe is null && !c.Is(Symptom.Reset) && c.Failure.Cause != Cause.NodeDown ? new NotChecked("the firewalls of the pods and nodes") : null;
         var pod = drop.Pod is null ? null : drop.Pod == c.Leg?.Address ? c.Server : Workloads.FromPodName($"{c.Route.Client}");
         var place = pod is null ? $"on {node}" : $"inside {pod}";
-        var action = c.Is(Symptom.LargeLost) ? "drops large packets" : drop.Port == 0 ? $"drops packets {(drop.IsReply ? "from" : "to")} {drop.Server}"
+        var action = c.Is(Symptom.LargeLost) ? "drops large packets"
             : drop.IsReply ? "drops the replies" : c.Is(Symptom.Refused | Symptom.Rejected | Symptom.Reset) ? "rejects it" : "drops it";
         var chain = $"chain {rule.Chain} of table {rule.Family} {rule.Table}";
         var culprit = rule.Handle == 0 ? $"the policy of {chain}" : rule.Text is null ? $"the rule with handle {rule.Handle} in {chain}" : $"a rule in {chain}";
         var fact = $"At {Time(drop.At)}, {culprit} dropped a packet between {drop.Client} and {drop.Server}{(rule.Text is null ? "." : $": {rule.Text}")}";
+        var remedy = new Remedy($"Change that firewall. This lists the chain {place}:",
+            $"nft -a list chain {ShellQuote(rule.Family)} {ShellQuote(rule.Table)} {ShellQuote(rule.Chain)}");
+        // Between two nodes all packets are traced, so the dropped one may not have been a pod's.
+        if (drop.Port == 0 && c.Route.Port > 0)
+            return c.Failure.Infer(fact, $"A firewall {place} also drops the packets that carry the pods' traffic.") with { Remedy = remedy };
         return c.Explain((pod ?? $"{node}", rule.Table, rule.Chain), $"a firewall {place} {action} ({chain})", fact) with
         {
-            Cause = c.Failure.Cause switch { Cause.NoListener => Cause.Refused, Cause.NodeDown => Cause.BrokenPath, var cause => cause },
-            Remedy = new Remedy($"Change that firewall. This lists the chain {place}:",
-                $"nft -a list chain {ShellQuote(rule.Family)} {ShellQuote(rule.Table)} {ShellQuote(rule.Chain)}"),
+            Cause = c.Failure.Cause == Cause.NoListener ? Cause.Refused : c.Failure.Cause, Remedy = remedy,
         };
     }
 
