@@ -124,6 +124,21 @@ public sealed class HostIncidentTests : WorkloadIncidentTestBase
         Assert.Equal(explanation is not null, $"{incident["reason"]}{incident["likelyCause"]}".Contains("firewall", StringComparison.Ordinal));
     }
 
+    [Fact]
+    public async Task A_dropped_packet_between_two_nodes_makes_their_firewall_only_the_likely_cause()
+    {
+        PassMinutes(1);
+        await RecordAsync(NodeA, EvidenceRecorded.Empty with { Faults = [new NodeFault(FaultKind.Overlay, Clock.Now, "No reply", NodeB.Name)] });
+        Record(TrafficOutcome.Unanswered, 3, Flow);
+        var drop = new FirewallDrop(Clock.Now, null, NodeA.Vtep, NodeB.Vtep, Port: 0, IsReply: false, new FirewallRuleRef("ip", "filter", "OUTPUT"));
+        await RecordAsync(NodeA, EvidenceRecorded.Empty with { FirewallDrops = [drop] });
+
+        var incident = JsonNode.Parse((await AskAsync("deploy/web", "sts/db", "-o", "json")).Stdout)!["diagnosis"]!["incidents"]![0]!;
+
+        Assert.Equal("pods' packets don't pass between node-a and node-b", $"{incident["reason"]}");
+        Assert.StartsWith("A firewall on node-a also drops", $"{incident["likelyCause"]}", StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData(2, 0, "works")]
     [InlineData(20, 0, "allowed")]

@@ -20,6 +20,19 @@ public sealed class RepairedServiceTests : WorkloadIncidentTestBase
         Assert.Contains("Service shop/db has no ready endpoint", await AskLaterAsync(), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("app=db,tier=backend", true)]
+    [InlineData("app=cache", false)]
+    public async Task A_refused_ADD_is_the_cause_only_if_the_Service_selects_its_pod(string labels, bool isCause)
+    {
+        await BreakAsync(DbService);
+        await RecordAsync(NodeA, EvidenceRecorded.Empty with { RefusedPods = [new RefusedPod(Clock.Now, "shop", "db-1", labels, "no address is free")] });
+        Clock.Pass(TimeSpan.FromSeconds(10));
+        await RecordServiceAsync(DbService, Ready(Flow.Target));
+
+        Assert.Equal(isCause, (await AskLaterAsync()).Contains("Fabric on node-a refuses to give its pod a network", StringComparison.Ordinal));
+    }
+
     [Fact]
     public async Task The_repaired_selector_is_not_the_cause()
     {
